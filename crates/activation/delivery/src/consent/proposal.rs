@@ -42,6 +42,12 @@ const AGREES: &str = "accept|accepts|allow|allows|allowed|permission|subscriptio
     receives|want|wants|接受|接收|允许|许可|可联系|可触达|可营销";
 const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止";
 const NEGATED: &str = "not|no|never|未|不|撤回|取消";
+/// In a name these probably reverse its meaning, which a user must confirm.
+const REVERSED: &str = "withdrawn|withdrew|revoked|denied|cancelled|canceled|expired|paused|\
+    stopped|blocked|disabled|cannot|can t|dont|don t|doesn t|non|outs|\
+    撤销|停止|失效|关闭|屏蔽|无法";
+/// The possible answers, as a header lists them.
+const ANSWER_LISTS: &str = "yes no|yes or no|no yes|y n";
 
 const NO: &str = "false|no|n|f|0|否|不|不是|无";
 /// The other states in which mailing tools send nothing.
@@ -146,6 +152,28 @@ fn words(text: &str) -> String {
         .to_lowercase()
 }
 
+/// `label` without the answers that it lists, as in `consent (yes/no)` and 愿不愿意. Their negation
+/// does not reverse its meaning.
+fn without_answers(label: &str) -> String {
+    let mut padded = format!(" {label} ");
+    if let Some(answers) = find(label, ANSWER_LISTS) {
+        padded = padded.replace(&format!(" {answers} "), " ");
+    }
+    if let Some((before, after)) = padded.split_once('不') {
+        let mut starts = after.char_indices().map(|(end, _)| after[..end].trim());
+        if starts.any(|start| !start.is_empty() && before.ends_with(start)) {
+            return format!("{before}{after}").trim().to_owned();
+        }
+    }
+    padded.trim().to_owned()
+}
+
+/// Whether `label` explains codes, as `consent (1 = yes, 0 = no)` does.
+fn has_legend(label: &str) -> bool {
+    let numbers = label.split(|letter: char| !letter.is_ascii_digit());
+    numbers.filter(|number| number.len() == 1).count() > 1
+}
+
 /// The first entry of `list` in `label`. An English one must be whole words.
 fn find(label: &str, list: &'static str) -> Option<&'static str> {
     let padded = format!(" {label} ");
@@ -205,7 +233,7 @@ impl Proposal {
 
     /// `None` unless the name speaks of consent. `is_occurrence`: the rows are orders or events.
     pub(super) fn of(name: &str, is_occurrence: bool) -> Option<Self> {
-        let label = words(name);
+        let label = without_answers(&words(name));
         let has = |list: &'static str| find(&label, list).is_some();
         let media = Vec::from_iter(MEDIA.into_iter().filter(|one| has(one.1)));
         let is_marketing = has(MARKETING) || !media.is_empty();
@@ -213,12 +241,13 @@ impl Proposal {
         let is_opt_out = if has(OPT_OUT) {
             is_opt_out(&label)
         } else {
-            has(REFUSES) != has(NEGATED)
+            (has(REFUSES) || has(REVERSED)) != has(NEGATED)
         };
         let evidence = if has(UNRELATED) {
             None
         } else if has(TIME) {
-            (has(OPT_OUT) && !is_occurrence).then_some(Evidence::Likely)
+            let is_withdrawal = has(MARKETING) && is_answer && has(REVERSED);
+            ((has(OPT_OUT) || is_withdrawal) && !is_occurrence).then_some(Evidence::Likely)
         } else if has(OPT_IN) || (is_marketing && (is_answer || has(OPT_OUT))) {
             // Without a word for marketing, 授权 is also the access that an app is granted.
             let is_access = label.contains("授权") && !has(MARKETING);
@@ -231,6 +260,10 @@ impl Proposal {
         } else {
             (is_only_messages(&label) && !is_occurrence).then_some(Evidence::Weak)
         };
+        let evidence = match evidence? {
+            Evidence::Clear if has(REVERSED) || has_legend(&label) => Evidence::Likely,
+            evidence => evidence,
+        };
         let medium = if media.len() == 1 {
             media[0].0
         } else {
@@ -239,7 +272,7 @@ impl Proposal {
         Some(Self {
             medium,
             is_opt_out,
-            evidence: evidence?,
+            evidence,
         })
     }
 
@@ -456,6 +489,44 @@ mod tests {
             ("newsletter", ""),
         ] {
             assert_eq!(verdict(name, values, false), "ordinary", "{name}: {values}");
+        }
+    }
+
+    #[test]
+    fn the_answers_that_a_header_lists_do_not_reverse_it() {
+        for (name, agreeing, refusing) in [
+            ("Marketing consent (Yes/No)", "yes", "no"),
+            ("marketing_consent_yes_no", "yes", "no"),
+            ("Unsubscribed? (yes or no)", "no", "yes"),
+            ("Do not allow emails (yes/no)", "no", "yes"),
+            ("Newsletter (Y/N)", "y", "n"),
+            ("愿不愿意接收短信", "是", "否"),
+            ("是不是退订", "否", "是"),
+            ("不接收短信", "否", "是"),
+        ] {
+            let proposal = Proposal::of(name, false).expect(name);
+            assert!(proposal.has_clear_name(), "{name}");
+            assert!(proposal.agrees(agreeing), "{name}");
+            assert!(!proposal.agrees(refusing), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_name_that_may_reverse_its_values_needs_a_decision() {
+        for name in [
+            "marketing_consent_withdrawn",
+            "marketing_consent_withdrawn_at",
+            "email_subscription_cancelled",
+            "marketing_opt_outs",
+            "Don't allow SMS",
+            "撤销营销授权",
+            "停止接收短信",
+        ] {
+            assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
+            assert!(Proposal::of(name, false).expect(name).is_opt_out, "{name}");
+        }
+        for name in ["SMS consent (1 = yes, 0 = no)", "短信订阅（1订阅0退订）"] {
+            assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
         }
     }
 
