@@ -2,8 +2,6 @@
 //!
 //! The hold-out comes last, so that held-out people passed the same rules as the recipients.
 
-use std::collections::HashMap;
-
 use tagma_channels::Message;
 use tagma_core::OneId;
 
@@ -14,14 +12,6 @@ use crate::{
     is_held_out, reason,
     storage::AddressHash,
 };
-
-/// The veto for a person who is among those whom a channel must not get.
-pub(super) fn refusal_veto(
-    vetoes: &HashMap<OneId, &'static str>,
-    person: &Person,
-) -> Option<&'static str> {
-    vetoes.get(&person.oneid).copied()
-}
 
 /// The rules of one delivery at one time.
 pub(super) struct Gate<'a> {

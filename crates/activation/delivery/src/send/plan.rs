@@ -14,7 +14,7 @@ use tagma_core::{
 
 use super::{
     Composer, PerMessage,
-    gate::{Earlier, Gate, refusal_veto},
+    gate::{Earlier, Gate},
 };
 use crate::{
     DeliveryPlan, Engine, Field, Outcome, OutcomeCount, Result,
@@ -194,7 +194,7 @@ impl Engine {
             for (person, aliases) in people.iter().zip(&aliases) {
                 let decision =
                     gate.decide(person.oneid, Some(person), aliases, &addresses, &message);
-                let decision = decision.unless(refusal_veto(&refusals, person));
+                let decision = decision.unless(refusals.get(&person.oneid).copied());
                 let group = control
                     .as_ref()
                     .filter(|group| group.contains(person.oneid));

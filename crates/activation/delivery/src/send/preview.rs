@@ -6,11 +6,7 @@ use futures::TryStreamExt;
 use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
 use tagma_core::{Diagnostic, OneId, ToMessage, Value, message};
 
-use super::{
-    Composer, PerMessage,
-    gate::{Gate, refusal_veto},
-    ids,
-};
+use super::{Composer, PerMessage, gate::Gate, ids};
 use crate::{
     Engine, Error, InboxMessage, Outcome, Person, Preview, Result, TestSend,
     channel::{AddressGate, OpenChannel, Usage},
@@ -133,7 +129,7 @@ impl Engine {
             None => composer.variant(person.oneid, &composer.layer(&person)),
         };
         Ok(Sample {
-            veto: refusal_veto(&refusals, &person),
+            veto: refusals.get(&person.oneid).copied(),
             composer,
             person,
             variant,

@@ -11,12 +11,7 @@ use tagma_core::{
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
-use super::{
-    Composer, PerMessage,
-    call::Health,
-    gate::{Gate, refusal_veto},
-    withdraw::Withdrawal,
-};
+use super::{Composer, PerMessage, call::Health, gate::Gate, withdraw::Withdrawal};
 use crate::{
     Engine, Outcome, Person, READ_PEOPLE_MAX, Result,
     campaign::{StepEvents, StepRules},
@@ -402,7 +397,7 @@ impl Sender {
                 listed: listed[index],
                 veto: vetoes[index]
                     .or(unmeasured[index])
-                    .or_else(|| refusal_veto(&refusals, person.as_ref()?)),
+                    .or_else(|| refusals.get(&person.as_ref()?.oneid).copied()),
                 person,
                 event: std::mem::take(&mut events[index].properties),
                 aliases: aliases.len(),
