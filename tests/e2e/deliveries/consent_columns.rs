@@ -3,7 +3,10 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::shop::{Shop, phone};
+use super::{
+    events::undo_last_load,
+    shop::{Shop, phone},
+};
 
 const SEND: &str = "deliver TRUE --wait --channel hook --content text=Hi";
 
@@ -51,6 +54,22 @@ fn a_clear_column_is_in_force_and_a_doubtful_one_holds_marketing() -> Result<()>
     ))?;
     shop.fails(SEND, &[], "unbind preferences.plan --ignore")?;
     shop.run("consent unbind preferences.plan --ignore", &[])?;
+    assert_eq!(reached(&shop)?, [phone(0)]);
+    Ok(())
+}
+
+#[test]
+fn a_column_is_reviewed_again_when_a_file_replaces_an_undone_one_of_its_size() -> Result<()> {
+    let (_server, shop) = Shop::on_server(2)?;
+    table(&shop, "is_vip: bool, accepts_marketing: text")?;
+    let load = |rows: &str| {
+        let rows = format!("member_no,is_vip,accepts_marketing\n{rows}");
+        shop.load("preferences", &rows)
+    };
+    load("M0,true,\nM1,false,\n")?;
+    assert_eq!(reached(&shop)?, [0, 1].map(phone));
+    undo_last_load(&shop)?;
+    load("M0,true,yes\nM1,false,no\n")?;
     assert_eq!(reached(&shop)?, [phone(0)]);
     Ok(())
 }

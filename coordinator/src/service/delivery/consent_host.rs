@@ -151,7 +151,7 @@ impl ConsentHost for ClusterConsent {
         let catalog = self.context.catalog();
         let table = catalog.table_at(column.table.as_str(), catalog.applied)?;
         table.column(column.column.as_str())?;
-        let undos = loads_of(&catalog, &table.name).filter_map(|load| load.undone);
+        let undos = undone_loads_of(&catalog, &table.name).filter_map(|load| load.undone);
         let generation = catalog.table_generation(&table.name, catalog.applied);
         let reset = generation.max(catalog.origins_changed);
         let version = TableVersion {
@@ -173,7 +173,7 @@ impl ConsentHost for ClusterConsent {
 
     fn undone_loads(&self, table: &Name) -> Vec<LoadRows> {
         let catalog = self.context.catalog();
-        let undone = loads_of(&catalog, table).filter(|load| load.undone.is_some());
+        let undone = undone_loads_of(&catalog, table);
         Vec::from_iter(undone.map(|load| load_rows(&catalog, load)))
     }
 
@@ -236,10 +236,13 @@ impl ConsentHost for ClusterConsent {
     }
 }
 
-fn loads_of<'a>(catalog: &'a Catalog, table: &'a Name) -> impl Iterator<Item = &'a LoadInfo> {
+pub(super) fn undone_loads_of<'a>(
+    catalog: &'a Catalog,
+    table: &'a Name,
+) -> impl Iterator<Item = &'a LoadInfo> {
     let loads = catalog.producers.values();
     let loads = loads.filter_map(|producer| producer.load.as_ref());
-    loads.filter(move |load| load.table == *table)
+    loads.filter(move |load| load.table == *table && load.undone.is_some())
 }
 
 /// When the row with this `_seq` arrived, in Unix microseconds; 0 if that is unknown.

@@ -14,7 +14,7 @@ use tagma_core::{
 };
 use tagma_delivery::consent::{ConsentColumn, Medium, Proposal, source_tables, unbound_columns};
 
-use super::{LeaderEngine, people::PeopleReader};
+use super::{LeaderEngine, consent_host::undone_loads_of, people::PeopleReader};
 use crate::{
     error::Result,
     service::{Context, ingest::consent_values::stored_values, read::internal_sql::select},
@@ -41,10 +41,9 @@ struct TableState {
 
 impl TableState {
     fn of(catalog: &Catalog, table: &Name) -> Self {
-        let loads = catalog.loads_of(table);
         Self {
             generation: catalog.table_generation(table, catalog.applied),
-            undone_loads: loads.filter(|(_, load)| load.undone.is_some()).count(),
+            undone_loads: undone_loads_of(catalog, table).count(),
             rows: catalog.rows_of(table).rows,
         }
     }
