@@ -40,7 +40,7 @@ const CONSENTS: &str = "consent|consents|consented|agree|agrees|agreed|opt|opted
 /// These two do so only beside a word for marketing, a medium or messages.
 const AGREES: &str = "accept|accepts|allow|allows|allowed|permission|subscription|ok|can|receive|\
     receives|want|wants|接受|接收|允许|许可|可联系|可触达|可营销";
-const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止";
+const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止|屏蔽";
 const NEGATED: &str = "not|no|never|未|不|撤回|取消";
 /// In a name these probably reverse its meaning, which a user must confirm.
 const REVERSED: &str = "withdrawn|withdrew|revoked|denied|cancelled|canceled|expired|paused|\
@@ -174,11 +174,14 @@ fn has_legend(label: &str) -> bool {
     numbers.filter(|number| number.len() == 1).count() > 1
 }
 
-/// The first entry of `list` in `label`. An English one must be whole words.
+/// The first entry of `list` in `label`. An English one must be whole words, which may be
+/// written as one.
 fn find(label: &str, list: &'static str) -> Option<&'static str> {
     let padded = format!(" {label} ");
     list.split('|').find(|word| {
-        padded.contains(&format!(" {word} ")) || (!word.is_ascii() && label.contains(word))
+        padded.contains(&format!(" {word} "))
+            || padded.contains(&format!(" {} ", word.replace(' ', "")))
+            || (!word.is_ascii() && label.contains(word))
     })
 }
 
@@ -260,8 +263,12 @@ impl Proposal {
         } else {
             (is_only_messages(&label) && !is_occurrence).then_some(Evidence::Weak)
         };
+        // "No" also abbreviates "number", as in `phone_no_opt_in`.
+        let has_bare_no = has("no") && !has("no marketing");
         let evidence = match evidence? {
-            Evidence::Clear if has(REVERSED) || has_legend(&label) => Evidence::Likely,
+            Evidence::Clear if has(REVERSED) || has_bare_no || has_legend(&label) => {
+                Evidence::Likely
+            }
             evidence => evidence,
         };
         let medium = if media.len() == 1 {
@@ -440,6 +447,7 @@ mod tests {
             ("短信退订", Medium::Sms, "否", "是"),
             ("拒收短信", Medium::Sms, "否", "是"),
             ("do_not_call", Medium::Call, "0", "1"),
+            ("donotemail", Medium::All, "0", "1"),
             ("未退订", Medium::All, "是", "否"),
             ("newsletter", Medium::Email, "subscribed", "not_subscribed"),
         ] {
@@ -521,11 +529,16 @@ mod tests {
             "Don't allow SMS",
             "撤销营销授权",
             "停止接收短信",
+            "屏蔽营销短信",
         ] {
             assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
             assert!(Proposal::of(name, false).expect(name).is_opt_out, "{name}");
         }
-        for name in ["SMS consent (1 = yes, 0 = no)", "短信订阅（1订阅0退订）"] {
+        for name in [
+            "SMS consent (1 = yes, 0 = no)",
+            "短信订阅（1订阅0退订）",
+            "phone_no_opt_in",
+        ] {
             assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
         }
     }
