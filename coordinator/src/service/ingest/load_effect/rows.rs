@@ -167,14 +167,16 @@ impl<'t> RowLayout<'t> {
                 winners.insert(key, row);
             }
         }
-        for old in stored {
-            let key = self.key(&old);
-            match winners.get(&key).map(|row| self.is_older(row, &old)) {
-                Some(true) => drop(winners.remove(&key)),
-                Some(false) => change.removed.push(old),
-                None => {}
+        for old in &stored {
+            let key = self.key(old);
+            if winners.get(&key).is_some_and(|row| self.is_older(row, old)) {
+                winners.remove(&key);
             }
         }
+        change.removed = stored;
+        change
+            .removed
+            .retain(|old| winners.contains_key(&self.key(old)));
         change.added = winners
             .into_values()
             .filter(|row| !row.is_deletion)
@@ -275,6 +277,20 @@ mod tests {
             removed: vec![row(1, Some(5), false), row(3, Some(5), false)],
         };
         assert_eq!(layout.net_change(new, stored), expected);
+    }
+
+    #[test]
+    fn a_row_that_is_older_than_any_stored_one_changes_nothing() {
+        let documents = documents(
+            "{table: stores, kind: reference, key: [id], version: edit, \
+             columns: {id: int, edit: int}}",
+        );
+        let layout = RowLayout::new(&documents.tables[0], BTreeSet::new());
+        for versions in [[3, 7], [7, 3]] {
+            let stored = versions.map(|version| row(1, Some(version), false));
+            let change = layout.net_change(vec![row(1, Some(5), false)], stored.into());
+            assert_eq!(change, RowChange::default());
+        }
     }
 
     #[test]
