@@ -52,6 +52,7 @@ impl Http {
         if base.starts_with("https:") {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
+        #[expect(deprecated, reason = "object_store requires ring")]
         let tls = ClientConfig::builder().with_root_certificates(roots);
         let client = Client::builder()
             .tls_backend_preconfigured(tls.with_no_client_auth())

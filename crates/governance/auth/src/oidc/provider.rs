@@ -25,6 +25,7 @@ impl Provider {
         // reqwest's own verifier fails on a machine without CA certificates, also for plain HTTP.
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        #[expect(deprecated, reason = "object_store requires ring")]
         let tls = ClientConfig::builder().with_root_certificates(roots);
         let mut builder = Client::builder()
             .tls_backend_preconfigured(tls.with_no_client_auth())
