@@ -97,7 +97,10 @@ mod tests {
         let mut understated = stored.clone();
         understated[6] -= 1;
         let huge = zstd::bulk::compress(&vec![0; PLAIN_BYTES_MAX + 1], LEVEL).expect("a frame");
-        let unsized_frame = zstd::encode_all(&b"rows"[..], LEVEL).expect("a frame");
+        let mut stream = zstd::Encoder::new(Vec::new(), LEVEL).expect("an encoder");
+        stream.include_contentsize(false).expect("a parameter");
+        std::io::Write::write_all(&mut stream, b"rows").expect("written");
+        let unsized_frame = stream.finish().expect("a frame");
         let truncated = (MAGIC.len()..stored.len()).map(|end| stored[..end].to_vec());
         for bad in truncated.chain([understated, huge, unsized_frame, stored.repeat(2)]) {
             let error = decompress(&bad, "journal/k").expect_err("invalid");
