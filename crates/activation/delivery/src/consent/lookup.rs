@@ -132,8 +132,11 @@ impl ConsentRules {
         keys.extend(own.map(|key| (key, None)));
         let mut all: Vec<Said> = Vec::new();
         let said = |key, statement: Statement, address: Option<usize>| {
+            let mut channels = subject.phone_channels.iter();
             let mut said = Said {
                 key,
+                stops_calls: statement.is_opt_out()
+                    && channels.any(|one| **one == *statement.place),
                 is_own: statement
                     .person
                     .is_some_and(|one| subject.oneids.contains(&one)),

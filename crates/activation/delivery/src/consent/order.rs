@@ -244,6 +244,7 @@ mod tests {
             is_own: true,
             address: None,
             is_current: false,
+            stops_calls: false,
         };
         Standing {
             all: history.statements.into_iter().map(said).collect(),

@@ -49,6 +49,8 @@ pub(super) struct Said {
     pub(super) address: Option<usize>,
     /// Whether messages go to that address.
     pub(super) is_current: bool,
+    /// For a call, whether it is an opt-out on a channel that reaches the person by phone.
+    pub(super) stops_calls: bool,
 }
 
 impl Said {
@@ -144,7 +146,7 @@ impl Contact {
             (Some(Medium::All), _) => true,
             (Some(Medium::Sms), _) if self.medium == Medium::Call => true,
             (Some(medium), _) if self.medium != Medium::All => medium == self.medium,
-            _ => said.address.is_some(),
+            _ => said.address.is_some() || said.stops_calls,
         };
         has_medium && self.has_topic(&one.topic)
     }

@@ -18,6 +18,8 @@ pub(crate) struct Subject {
     pub(crate) oneids: Vec<OneId>,
     /// The current ones come first.
     pub(crate) addresses: Vec<Address>,
+    /// For a call, the channels that reach the person by a phone number.
+    pub(super) phone_channels: Vec<String>,
     /// The hashes of the person's identifiers, once they are read.
     pub(super) accounts: Vec<AddressHash>,
     /// The person's newest value in each bound column, once they are read. The record has no
@@ -148,10 +150,11 @@ impl Engine {
         if people.is_empty() || rules.record.channels().is_empty() {
             return Ok(subjects);
         }
+        let is_call = rules.contact.medium == Medium::Call && rules.contact.reach == Reach::Known;
+        let documents = Vec::from_iter(self.list_channels()?.into_iter().map(|one| one.document));
         let mut sources = Vec::new();
-        for view in self.list_channels()? {
-            let document = view.document;
-            let source = (document.address.clone(), document.kind.clone());
+        for document in &documents {
+            let source = (&document.address, &document.kind);
             if sources.contains(&source) {
                 continue;
             }
@@ -166,14 +169,22 @@ impl Engine {
                 Err(error) if error.is_permanent() => continue,
                 read => read?,
             };
+            let alike = documents
+                .iter()
+                .filter(|one| (&one.address, &one.kind) == source);
+            let names = Vec::from_iter(alike.map(|one| one.name.to_string()));
             for (subject, person) in subjects.iter_mut().zip(found) {
-                let own = person.map(|one| channel.subject_of(&one, &subject.oneids));
-                subject.add_addresses(own.into_iter().flat_map(|it| it.addresses));
+                let Some(person) = person else { continue };
+                let mut own = channel.subject_of(&person, &subject.oneids);
+                if is_call {
+                    own = own.by_medium(Medium::Call);
+                }
+                if is_call && own.current_address().is_some() {
+                    subject.phone_channels.extend_from_slice(&names);
+                }
+                subject.add_addresses(own.addresses);
             }
             sources.push(source);
-        }
-        if rules.contact.medium == Medium::Call && rules.contact.reach == Reach::Known {
-            subjects = Vec::from_iter(subjects.into_iter().map(|it| it.by_medium(Medium::Call)));
         }
         Ok(subjects)
     }
