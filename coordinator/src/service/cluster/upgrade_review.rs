@@ -129,6 +129,8 @@ pub(super) async fn review(context: &Context, saves_lists: bool) -> Result<Vec<U
     }
     for mut delivery in list_runnable(catalog.records.iter())? {
         delivery.spec.goal = None;
+        // The values that a sync sends do not change who its members are.
+        delivery.spec.synced_tags.clear();
         let inputs = delivery
             .reads_audience_again
             .then(|| DeliveryInputs::of_delivery(&delivery.spec));
