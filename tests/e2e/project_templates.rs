@@ -6,7 +6,8 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 use tagma_tests::harness::{Client, Server, wait_until};
 
-/// Runs a template until each of `campaigns` has delivered a message to everyone not held out.
+/// Runs a template until each of `campaigns` has delivered a message to everyone who has agreed
+/// and is not held out.
 fn run(template: &str, flags: &[&str], campaigns: &[&str]) -> Result<Server> {
     let server = Server::start_with(&["--shards", "2"])?;
     let (client, root) = (server.client(), server.folder().join("project"));
@@ -37,7 +38,11 @@ fn run(template: &str, flags: &[&str], campaigns: &[&str]) -> Result<Server> {
         wait_until("the campaign is delivered", || {
             let report = client.ask(&["campaign", "report", campaign])?;
             let count = |key: &str| report["total"][key]["count"].as_u64();
-            let is_done = count("people") > Some(5) && count("delivered") == count("people");
+            let mut outcomes = report["outcomes"].as_array().into_iter().flatten();
+            let refusing = outcomes.find(|one| one["reason"] == "no_consent");
+            let refusing = refusing.and_then(|one| one["people"].as_u64()).unwrap_or(0);
+            let decided = count("delivered").map(|delivered| delivered + refusing);
+            let is_done = count("delivered") > Some(5) && decided == count("people");
             Ok(is_done.then_some(()).ok_or_else(|| report.to_string()))
         })?;
     }

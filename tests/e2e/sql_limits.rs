@@ -47,7 +47,11 @@ fn sql_that_is_no_question_is_refused() -> Result<()> {
 fn with_little() -> Result<Server> {
     let mut server = Server::start()?;
     define(server.client(), server.folder())?;
-    let long = |letter: &str| format!("replace(city, 'h', '{}')", letter.repeat(5_000));
+    // A function of the city alone would be computed once for each city.
+    let long = |letter: &str| {
+        let letters = letter.repeat(5_000);
+        format!("concat(replace(city, 'h', '{letters}'), oneid, amount)")
+    };
     let tags = format!(
         "tag: far\nkind: int\nlevel: base\nrefresh: manual\n\
          sql: SELECT oneid, max(levenshtein({}, {})) AS value FROM orders GROUP BY oneid\n\

@@ -33,6 +33,8 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
 
     let typo = "consent bind preferences.marketing_consent --blank refuses --agrees yse";
     shop.fails(typo, &[], "values from yes, no")?;
+    // Only a new binding is checked for typos: a changed one may add a held file's spelling.
+    shop.run("consent unbind preferences.marketing_consent", &[])?;
     let bound = shop.run(typo, &["--agrees", "yes"])?;
     assert!(bound["warnings"].to_string().contains("`yse`"), "{bound}");
 
