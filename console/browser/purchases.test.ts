@@ -149,7 +149,7 @@ describe.each(languages)("%s", (language) => {
     await check(tab, "overview");
   });
 
-  test("a send and a journey report the same revenue, and a new status changes nothing", async () => {
+  test("a send and a journey report the same revenue, and a well-known status is classified", async () => {
     const wizard = useWizardT.in(language);
     const delivery = useDeliveryT.in(language);
     const files = [{ name: "channel.yaml", text: "{channel: trial, title: Trial, kind: sandbox}" }];
@@ -192,26 +192,24 @@ describe.each(languages)("%s", (language) => {
     orders = [...orders, ...bought];
     await upload(tab, pets.exported("取消", cancelled));
 
-    const notice = page
-      .getByRole("status")
-      .filter({ hasText: "已取消" })
-      .filter({ hasText: t("classify") });
-    await notice.waitFor();
-    await check(tab, "new-status");
+    const definition = async () => JSON.stringify(await cliOf(server, "event", "show", "purchase"));
+    await expect.poll(definition).toMatch(/cancelled[^\]]*已取消/);
     for (const path of reports) {
       await tab.visit(path);
       await expectNumbers(page.getByTestId("goal-revenue"), [5_000, 4_500]);
       expect((await countsIn(page.getByRole("table", { name: delivery("column.group") })))[3]).toBe(
         25,
       );
-      await notice.waitFor();
     }
     await check(tab, "report");
     await tab.visit(paths.overview());
     await expectMetrics(tab, metricsOf(paidIn(30)));
-    await press(tab, t("class.cancelled"));
-    await notice.waitFor({ state: "detached" });
-    await expectMetrics(tab, metricsOf(paidIn(30)));
+    expect(
+      await page
+        .getByRole("status")
+        .filter({ hasText: t("classify") })
+        .count(),
+    ).toBe(0);
   });
 
   test("the audience builder and the funnel count orders, not lines", async () => {
