@@ -178,7 +178,8 @@ impl ConsentColumn {
         // Beside `subscribed`, only the name tells what `yes` means.
         let agrees_by_name = || {
             let named = || Proposal::of(self.column.as_str(), false);
-            lists(Wording::Agreed) && named().is_some_and(|one| one.agrees(value))
+            lists(Wording::Agreed)
+                && named().is_some_and(|one| !one.is_ambiguous() && one.agrees(value))
         };
         match Wording::of_usual(value) {
             Some(Wording::Yes) => !lists(Wording::No) && (lists(Wording::Yes) || agrees_by_name()),

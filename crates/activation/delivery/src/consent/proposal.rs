@@ -40,7 +40,7 @@ const CONSENTS: &str = "consent|consents|consented|agree|agrees|agreed|opt|opted
 /// These two do so only beside a word for marketing, a medium or messages.
 const AGREES: &str = "accept|accepts|allow|allows|allowed|permission|subscription|ok|can|receive|\
     receives|want|wants|接受|接收|允许|许可|可联系|可触达|可营销";
-const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止|屏蔽";
+const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止";
 const NEGATED: &str = "not|no|never|未|不|撤回|取消";
 /// In a name these probably reverse its meaning, which a user must confirm.
 const REVERSED: &str = "withdrawn|withdrew|revoked|denied|cancelled|canceled|expired|paused|\
@@ -152,6 +152,17 @@ fn words(text: &str) -> String {
         .to_lowercase()
 }
 
+/// `label` with the spaces of an opt-out that it writes as one word, such as `donotcall`.
+fn with_spaces(label: &str) -> String {
+    let spaced = label.split(' ').map(|word| {
+        let mut phrases = OPT_OUT.split('|').filter(|phrase| phrase.contains(' '));
+        phrases
+            .find(|phrase| phrase.replace(' ', "") == word)
+            .unwrap_or(word)
+    });
+    Vec::from_iter(spaced).join(" ")
+}
+
 /// `label` without the answers that it lists, as in `consent (yes/no)` and 愿不愿意. Their negation
 /// does not reverse its meaning.
 fn without_answers(label: &str) -> String {
@@ -161,7 +172,7 @@ fn without_answers(label: &str) -> String {
     }
     if let Some((before, after)) = padded.split_once('不') {
         let mut starts = after.char_indices().map(|(end, _)| after[..end].trim());
-        if starts.any(|start| !start.is_empty() && before.ends_with(start)) {
+        if starts.any(|start| !start.is_empty() && before.trim_end().ends_with(start)) {
             return format!("{before}{after}").trim().to_owned();
         }
     }
@@ -174,14 +185,11 @@ fn has_legend(label: &str) -> bool {
     numbers.filter(|number| number.len() == 1).count() > 1
 }
 
-/// The first entry of `list` in `label`. An English one must be whole words, which may be
-/// written as one.
+/// The first entry of `list` in `label`. An English one must be whole words.
 fn find(label: &str, list: &'static str) -> Option<&'static str> {
     let padded = format!(" {label} ");
     list.split('|').find(|word| {
-        padded.contains(&format!(" {word} "))
-            || padded.contains(&format!(" {} ", word.replace(' ', "")))
-            || (!word.is_ascii() && label.contains(word))
+        padded.contains(&format!(" {word} ")) || (!word.is_ascii() && label.contains(word))
     })
 }
 
@@ -236,11 +244,11 @@ impl Proposal {
 
     /// `None` unless the name speaks of consent. `is_occurrence`: the rows are orders or events.
     pub(super) fn of(name: &str, is_occurrence: bool) -> Option<Self> {
-        let label = without_answers(&words(name));
+        let label = without_answers(&with_spaces(&words(name)));
         let has = |list: &'static str| find(&label, list).is_some();
         let media = Vec::from_iter(MEDIA.into_iter().filter(|one| has(one.1)));
         let is_marketing = has(MARKETING) || !media.is_empty();
-        let is_answer = has(CONSENTS) || has(AGREES) || has(REFUSES);
+        let is_answer = has(CONSENTS) || has(AGREES) || has(REFUSES) || has("屏蔽");
         let is_opt_out = if has(OPT_OUT) {
             is_opt_out(&label)
         } else {
@@ -290,7 +298,7 @@ impl Proposal {
         let header = table.display_names.get(&column.name).map(String::as_str);
         let names = header.into_iter().chain([column.name.as_str()]);
         let proposals = names.filter_map(|name| Self::of(name, has_occurrences(table)));
-        let proposal = proposals.min_by_key(|one| one.evidence != Evidence::Clear)?;
+        let proposal = proposals.min_by_key(|one| (!one.is_ambiguous(), !one.has_clear_name()))?;
         match column.column_type {
             ColumnType::Bool | ColumnType::Int | ColumnType::Text => Some(proposal),
             ColumnType::Date | ColumnType::Timestamp if proposal.evidence == Evidence::Likely => {
@@ -303,6 +311,11 @@ impl Proposal {
     /// Whether the name leaves no doubt, so that only the values can.
     pub fn has_clear_name(self) -> bool {
         self.evidence == Evidence::Clear
+    }
+
+    /// Whether the name is that of consent, but does not say which answer agrees.
+    pub(super) fn is_ambiguous(self) -> bool {
+        self.evidence == Evidence::Likely
     }
 
     /// Whether the column can be bound without a user.
@@ -447,7 +460,8 @@ mod tests {
             ("短信退订", Medium::Sms, "否", "是"),
             ("拒收短信", Medium::Sms, "否", "是"),
             ("do_not_call", Medium::Call, "0", "1"),
-            ("donotemail", Medium::All, "0", "1"),
+            ("donotemail", Medium::Email, "0", "1"),
+            ("donotcall", Medium::Call, "0", "1"),
             ("未退订", Medium::All, "是", "否"),
             ("newsletter", Medium::Email, "subscribed", "not_subscribed"),
         ] {
@@ -473,6 +487,7 @@ mod tests {
             ("是否授权手机号", "是,否"),
             ("sms_opt_in", "yes,no,weekly"),
             ("newsletter", "ja,nein"),
+            ("短信免打扰", "屏蔽,未屏蔽"),
             ("unsubscribed_at", "2026-03-01,"),
             ("status", "active,unsubscribed"),
             ("回访", "同意,不同意"),
@@ -510,6 +525,7 @@ mod tests {
             ("Newsletter (Y/N)", "y", "n"),
             ("愿不愿意接收短信", "是", "否"),
             ("是不是退订", "否", "是"),
+            ("营销短信（同意/不同意）", "是", "否"),
             ("不接收短信", "否", "是"),
         ] {
             let proposal = Proposal::of(name, false).expect(name);
@@ -541,6 +557,15 @@ mod tests {
         ] {
             assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
         }
+    }
+
+    #[test]
+    fn an_ambiguous_name_makes_no_further_value_agree() {
+        let name = Name::new("email_opt_in_non_members").expect("a name");
+        let proposal = Proposal::of(name.as_str(), false).expect("consent");
+        let column = proposal.binding(&name, &name, &split("subscribed"));
+        assert!(column.is_agreement("subscribed"));
+        assert!(!column.is_agreement("no") && !column.is_agreement("yes"));
     }
 
     #[test]
