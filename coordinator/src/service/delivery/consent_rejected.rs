@@ -71,7 +71,7 @@ pub(crate) async fn record_unstored_refusals(
     let catalog = context.catalog();
     let undecided = unbound_columns(&catalog)?;
     let originals = Arc::new(originals);
-    for column in ConsentColumn::expected_in(&catalog, table)? {
+    for column in ConsentColumn::expected_in(&catalog, table, |_| true)? {
         let reader = RowReader::new(context, &column)?;
         let originals = Arc::clone(&originals);
         let mut rows = blocking(move || reader.refusals(&originals)).await?;

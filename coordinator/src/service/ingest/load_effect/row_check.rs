@@ -77,7 +77,7 @@ pub(crate) async fn check_rows(
         columns: StatusColumns::of(&catalog, table),
         ..RowVerdict::default()
     };
-    for column in ConsentColumn::expected_in(&catalog, name)? {
+    for column in ConsentColumn::expected_in(&catalog, name, |one| !one.has_weak_name())? {
         verdict.columns.conditions.remove(&column.column);
         verdict.columns.statuses.insert(column.column.clone());
         verdict.consent_columns.push(column.column);

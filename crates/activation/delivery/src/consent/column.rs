@@ -115,10 +115,16 @@ impl ConsentColumn {
         )
     }
 
-    /// The bound columns of a table, and the proposals for those that are named like consent.
-    pub fn expected_in(catalog: &Catalog, table: &Name) -> Result<Vec<Self>> {
+    /// The bound columns of a table, and the proposals for its undecided columns that `is_wanted`
+    /// selects by their names.
+    pub fn expected_in(
+        catalog: &Catalog,
+        table: &Name,
+        is_wanted: fn(Proposal) -> bool,
+    ) -> Result<Vec<Self>> {
         let mut columns = Self::bound(catalog)?;
         let named = unbound_columns(catalog)?.into_iter();
+        let named = named.filter(|(_, _, proposal)| is_wanted(*proposal));
         let usual = ["yes", "no"].map(str::to_owned);
         columns.extend(named.map(|(table, column, one)| one.binding(&table, &column, &usual)));
         columns.retain(|column| column.table == *table);
@@ -178,8 +184,7 @@ impl ConsentColumn {
         // Beside `subscribed`, only the name tells what `yes` means.
         let agrees_by_name = || {
             let named = || Proposal::of(self.column.as_str(), false);
-            lists(Wording::Agreed)
-                && named().is_some_and(|one| !one.is_ambiguous() && one.agrees(value))
+            lists(Wording::Agreed) && named().is_some_and(|one| one.agrees(value))
         };
         match Wording::of_usual(value) {
             Some(Wording::Yes) => !lists(Wording::No) && (lists(Wording::Yes) || agrees_by_name()),
@@ -193,8 +198,8 @@ impl ConsentColumn {
     /// reverse its meaning.
     pub fn refuses_when_named(&self, name: &Name, value: &str) -> bool {
         let agrees = match Proposal::of(name.as_str(), false) {
-            Some(proposal) => proposal.agrees(value),
-            None => self.is_agreement(value),
+            Some(proposal) if proposal.has_polarity() => proposal.agrees(value),
+            _ => self.is_agreement(value),
         };
         !agrees && Wording::of(value).is_some()
     }

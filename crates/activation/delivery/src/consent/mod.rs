@@ -6,6 +6,7 @@
 mod address_list;
 mod changes;
 mod column;
+mod column_name;
 mod contacts;
 mod history;
 mod host;

@@ -8,46 +8,17 @@ use tagma_core::{
     schema::{Column, ColumnType, Name, TableKind, TableSchema},
 };
 
-use super::{ConsentColumn, Medium};
+use super::{
+    ConsentColumn, Medium,
+    column_name::{
+        AGREES, CONSENTS, ColumnName, MARKETING, MESSAGES, NEGATED, OFFERS, OPT_IN, OPT_OUT,
+        Polarity, REFUSES, TIME, UNRELATED, is_in, words,
+    },
+};
 use crate::Result;
 
-const MEDIA: [(Medium, &str); 5] = [
-    (Medium::Email, "email|emails|mail|edm|newsletter|邮件|邮箱"),
-    (Medium::Sms, "sms|text|texts|phone|短信|手机"),
-    (Medium::Call, "call|calls|phone|电话|外呼|手机"),
-    (Medium::Wechat, "wechat|wecom|微信|企微|公众号|小程序"),
-    (Medium::Push, "push|app推送"),
-];
-const MARKETING: &str = "marketing|promo|promos|promotion|promotions|promotional|offers|contact|\
-    contacted|营销|推广|促销|广告|推送|触达|联系";
-/// Messages that need not be marketing.
-const MESSAGES: &str = "message|messages|reminder|reminders|notification|notifications|news|\
-    updates|mailing|mailings|communications|消息|信息|提醒|通知|资讯|回访|活动|优惠";
-const TIME: &str = "date|time|at|时间|日期";
-/// Facts about a consent other than its state, and consents to other things.
-const UNRELATED: &str = "count|reason|source|level|url|cookie|cookies|tracking|terms|tos|surgery|\
-    treatment|次数|原因|来源|退订单|退订金|协议|条款|知情|手术";
-const OPT_OUT: &str = "unsub|unsubscribe|unsubscribed|nonsubscribed|optout|opt out|opted out|dnc|\
-    dnd|no marketing|do not contact|do not email|do not mail|do not call|do not text|do not sms|\
-    do not disturb|退订|取消订阅|免打扰|勿扰";
-const OPT_IN: &str = "optin|opt in|opted in|contactable|marketable";
-/// These count only as the whole name.
-const OPT_IN_NAMES: &str = "consent|consented|has consent|consent given|consent status|subscribed|\
-    is subscribed|newsletter|marketing|email marketing|sms marketing|订阅|是否订阅|订阅状态";
-/// These speak of consent, whatever to.
-const CONSENTS: &str = "consent|consents|consented|agree|agrees|agreed|opt|opted|subscribe|\
-    subscribed|unsubscribed|subscriber|授权|同意|愿意|订阅";
-/// These two do so only beside a word for marketing, a medium or messages.
-const AGREES: &str = "accept|accepts|allow|allows|allowed|permission|subscription|ok|can|receive|\
-    receives|want|wants|接受|接收|允许|许可|可联系|可触达|可营销";
-const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止";
-const NEGATED: &str = "not|no|never|未|不|撤回|取消";
-/// In a name these probably reverse its meaning, which a user must confirm.
-const REVERSED: &str = "withdrawn|withdrew|revoked|denied|cancelled|canceled|expired|paused|\
-    stopped|blocked|disabled|cannot|can t|dont|don t|doesn t|non|outs|\
-    撤销|停止|失效|关闭|屏蔽|无法";
-/// The possible answers, as a header lists them.
-const ANSWER_LISTS: &str = "yes no|yes or no|no yes|y n";
+/// These are consent without another word that says so.
+const OPT_IN_WORDS: &str = "consent|consented|subscribed|newsletter|marketing|订阅";
 
 const NO: &str = "false|no|n|f|0|否|不|不是|无";
 /// The other states in which mailing tools send nothing.
@@ -98,28 +69,57 @@ impl Wording {
     }
 }
 
-/// How strongly a column's name speaks of consent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// How strongly a column's name speaks of consent, strongest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Evidence {
     /// It is consent, and is bound if its values are known.
     Clear,
     /// It is consent, but its values or its topic need a decision.
     Likely,
+    /// It is the time of a choice that may be a refusal.
+    Time,
     /// It is consent to something, if its values are answers.
     Possible,
-    /// It only names messages, and is consent if all its values are answers.
+    /// It names marketing, a medium or messages, and is consent if it is a yes/no column.
     Weak,
     /// Only its values can speak of consent.
     Absent,
 }
 
 impl Evidence {
-    fn unless(self, has_other_meaning: bool) -> Self {
-        if has_other_meaning {
-            Self::Possible
-        } else {
-            self
+    /// `None` unless the name speaks of consent. `is_occurrence`: the rows are orders or events.
+    fn of(name: &ColumnName, is_occurrence: bool) -> Option<Self> {
+        let is_marketing = name.names_marketing();
+        let is_answer = [CONSENTS, AGREES, REFUSES, "do not"].map(|list| name.has(list));
+        let is_answer = is_answer.contains(&true);
+        let is_choice = name.has(OPT_IN) || (is_marketing && (is_answer || name.has(OPT_OUT)));
+        let is_bare_choice = name.ends_with(OPT_IN_WORDS) && name.has_only(&[OPT_IN_WORDS]);
+        let is_related = !name.has(UNRELATED);
+        if is_related && name.has(TIME) {
+            let may_refuse = name.polarity() != Some(Polarity::OptIn);
+            let is_withdrawal = name.has(OPT_OUT) || (name.has(CONSENTS) && name.has(NEGATED));
+            if (is_choice || is_withdrawal) && may_refuse && !is_occurrence {
+                return Some(Self::Time);
+            }
+        } else if is_related && (is_choice || is_bare_choice || name.has(OPT_OUT)) {
+            // Without a word for marketing, 授权 is also the access that an app is granted.
+            let is_access = name.has("授权") && !name.has(MARKETING);
+            // In an order, 退订 may be a cancellation, and `subscribed` a plan.
+            let is_sale = is_occurrence && !is_choice && !is_marketing;
+            return Some(if is_access || is_sale {
+                Self::Possible
+            } else if name.polarity().is_some() {
+                Self::Clear
+            } else {
+                Self::Likely
+            });
+        } else if is_related && (name.has(CONSENTS) || (is_answer && name.has(OFFERS))) {
+            return Some(Self::Possible);
         }
+        let has_subject = name.has_subject() || (name.has(OFFERS) && name.has_only(&[OFFERS]));
+        let is_other = name.is_fact() || (is_occurrence && !is_answer && name.may_describe_sale());
+        let is_weak = name.has(OPT_IN) || (has_subject && !is_other);
+        is_weak.then_some(Self::Weak)
     }
 }
 
@@ -129,60 +129,9 @@ impl Evidence {
 pub struct Proposal {
     /// What it covers.
     pub medium: Medium,
-    /// Whether "yes" refuses, as in `unsubscribed`.
-    pub is_opt_out: bool,
+    /// What "yes" means, if the name leaves no doubt.
+    polarity: Option<Polarity>,
     evidence: Evidence,
-}
-
-/// The words of a name or value in lower case, separated by one space.
-fn words(text: &str) -> String {
-    let mut spaced = String::new();
-    for letter in text.chars() {
-        if letter.is_uppercase() && spaced.ends_with(char::is_lowercase) {
-            spaced.push(' ');
-        }
-        spaced.push(if letter.is_alphanumeric() {
-            letter
-        } else {
-            ' '
-        });
-    }
-    Vec::from_iter(spaced.split_whitespace())
-        .join(" ")
-        .to_lowercase()
-}
-
-/// `label` with the spaces of an opt-out that it writes as one word, such as `donotcall`.
-fn with_spaces(label: &str) -> String {
-    let spaced = label.split(' ').map(|word| {
-        let mut phrases = OPT_OUT.split('|').filter(|phrase| phrase.contains(' '));
-        phrases
-            .find(|phrase| phrase.replace(' ', "") == word)
-            .unwrap_or(word)
-    });
-    Vec::from_iter(spaced).join(" ")
-}
-
-/// `label` without the answers that it lists, as in `consent (yes/no)` and 愿不愿意. Their negation
-/// does not reverse its meaning.
-fn without_answers(label: &str) -> String {
-    let mut padded = format!(" {label} ");
-    if let Some(answers) = find(label, ANSWER_LISTS) {
-        padded = padded.replace(&format!(" {answers} "), " ");
-    }
-    if let Some((before, after)) = padded.split_once('不') {
-        let mut starts = after.char_indices().map(|(end, _)| after[..end].trim());
-        if starts.any(|start| !start.is_empty() && before.trim_end().ends_with(start)) {
-            return format!("{before}{after}").trim().to_owned();
-        }
-    }
-    padded.trim().to_owned()
-}
-
-/// Whether `label` explains codes, as `consent (1 = yes, 0 = no)` does.
-fn has_legend(label: &str) -> bool {
-    let numbers = label.split(|letter: char| !letter.is_ascii_digit());
-    numbers.filter(|number| number.len() == 1).count() > 1
 }
 
 /// The first entry of `list` in `label`. An English one must be whole words.
@@ -193,27 +142,31 @@ fn find(label: &str, list: &'static str) -> Option<&'static str> {
     })
 }
 
-fn is_in(text: &str, list: &str) -> bool {
-    list.split('|').any(|word| word == text)
-}
-
 /// Whether `label` has a word for an opt-out that is not negated.
 fn is_opt_out(label: &str) -> bool {
     find(label, OPT_OUT).is_some_and(|word| find(&label.replace(word, ""), NEGATED).is_none())
 }
 
-/// Whether `label` only names messages, as `sms offers` and 营销短信 do.
-fn is_only_messages(label: &str) -> bool {
-    let lists = MEDIA.iter().map(|one| one.1).chain([MARKETING, MESSAGES]);
-    let mut rest = format!(" {label} ");
-    for word in lists.flat_map(|list| list.split('|')) {
-        if word.is_ascii() {
-            rest = rest.replace(&format!(" {word} "), " ");
-        } else {
-            rest = rest.replace(word, "");
-        }
-    }
-    rest.trim().is_empty()
+/// Whether the values that are not blank can be those of a yes/no column in any wording: two
+/// words, or answers and one more word.
+fn is_yes_or_no(given: &[&String]) -> bool {
+    let others = Vec::from_iter(given.iter().filter(|value| Wording::of(value).is_none()));
+    let is_word = |value: &str| !value.contains(|one: char| one.is_ascii_digit() || one == '@');
+    (given.len() <= 2 || others.len() <= 1) && others.iter().all(|value| is_word(value))
+}
+
+/// Whether one value is the negation of another, as 未勾选 is of 已勾选.
+fn has_opposites(given: &[&String]) -> bool {
+    given.iter().any(|value| {
+        let mut stems = ["un", "not ", "未", "不"]
+            .iter()
+            .filter_map(|not| value.strip_prefix(not));
+        stems.any(|stem| {
+            given
+                .iter()
+                .any(|other| other != value && other.ends_with(stem))
+        })
+    })
 }
 
 /// Whether a value has a word for consent, as `unsubscribed` and 不同意 have.
@@ -238,56 +191,17 @@ impl Proposal {
     /// For a column whose name says nothing.
     pub const UNNAMED: Self = Self {
         medium: Medium::All,
-        is_opt_out: false,
+        polarity: Some(Polarity::OptIn),
         evidence: Evidence::Absent,
     };
 
     /// `None` unless the name speaks of consent. `is_occurrence`: the rows are orders or events.
     pub(super) fn of(name: &str, is_occurrence: bool) -> Option<Self> {
-        let label = without_answers(&with_spaces(&words(name)));
-        let has = |list: &'static str| find(&label, list).is_some();
-        let media = Vec::from_iter(MEDIA.into_iter().filter(|one| has(one.1)));
-        let is_marketing = has(MARKETING) || !media.is_empty();
-        let is_answer = has(CONSENTS) || has(AGREES) || has(REFUSES) || has("屏蔽");
-        let is_opt_out = if has(OPT_OUT) {
-            is_opt_out(&label)
-        } else {
-            (has(REFUSES) || has(REVERSED)) != has(NEGATED)
-        };
-        let evidence = if has(UNRELATED) {
-            None
-        } else if has(TIME) {
-            let is_withdrawal = has(MARKETING) && is_answer && has(REVERSED);
-            ((has(OPT_OUT) || is_withdrawal) && !is_occurrence).then_some(Evidence::Likely)
-        } else if has(OPT_IN) || (is_marketing && (is_answer || has(OPT_OUT))) {
-            // Without a word for marketing, 授权 is also the access that an app is granted.
-            let is_access = label.contains("授权") && !has(MARKETING);
-            Some(Evidence::Clear.unless(is_access))
-        } else if has(OPT_OUT) || is_in(&label, OPT_IN_NAMES) {
-            // In an order, 退订 may be a cancellation, and `subscribed` a plan.
-            Some(Evidence::Clear.unless(is_occurrence && !is_marketing))
-        } else if has(CONSENTS) || (is_answer && has(MESSAGES)) {
-            Some(Evidence::Possible)
-        } else {
-            (is_only_messages(&label) && !is_occurrence).then_some(Evidence::Weak)
-        };
-        // "No" also abbreviates "number", as in `phone_no_opt_in`.
-        let has_bare_no = has("no") && !has("no marketing");
-        let evidence = match evidence? {
-            Evidence::Clear if has(REVERSED) || has_bare_no || has_legend(&label) => {
-                Evidence::Likely
-            }
-            evidence => evidence,
-        };
-        let medium = if media.len() == 1 {
-            media[0].0
-        } else {
-            Medium::All
-        };
+        let name = ColumnName::read(name);
         Some(Self {
-            medium,
-            is_opt_out,
-            evidence,
+            medium: name.medium(),
+            polarity: name.polarity(),
+            evidence: Evidence::of(&name, is_occurrence)?,
         })
     }
 
@@ -298,14 +212,25 @@ impl Proposal {
         let header = table.display_names.get(&column.name).map(String::as_str);
         let names = header.into_iter().chain([column.name.as_str()]);
         let proposals = names.filter_map(|name| Self::of(name, has_occurrences(table)));
-        let proposal = proposals.min_by_key(|one| (!one.is_ambiguous(), !one.has_clear_name()))?;
+        let proposal = proposals.reduce(Self::with_other_name)?;
         match column.column_type {
             ColumnType::Bool | ColumnType::Int | ColumnType::Text => Some(proposal),
-            ColumnType::Date | ColumnType::Timestamp if proposal.evidence == Evidence::Likely => {
+            ColumnType::Date | ColumnType::Timestamp if proposal.evidence == Evidence::Time => {
                 Some(proposal)
             }
             _ => None,
         }
+    }
+
+    /// The proposal for a column whose header and name both speak of consent. It is clear only if
+    /// they agree on what "yes" means.
+    fn with_other_name(self, other: Self) -> Self {
+        let mut stronger = std::cmp::min_by_key(self, other, |one| one.evidence);
+        if self.polarity != other.polarity {
+            stronger.polarity = None;
+            stronger.evidence = stronger.evidence.max(Evidence::Likely);
+        }
+        stronger
     }
 
     /// Whether the name leaves no doubt, so that only the values can.
@@ -313,9 +238,18 @@ impl Proposal {
         self.evidence == Evidence::Clear
     }
 
-    /// Whether the name is that of consent, but does not say which answer agrees.
-    pub(super) fn is_ambiguous(self) -> bool {
-        self.evidence == Evidence::Likely
+    /// Whether the name tells what "yes" means.
+    pub(super) fn has_polarity(self) -> bool {
+        self.polarity.is_some()
+    }
+
+    /// Whether the name only mentions marketing, as those of many other columns do.
+    pub fn has_weak_name(self) -> bool {
+        self.evidence == Evidence::Weak
+    }
+
+    fn is_opt_out(self) -> bool {
+        self.polarity == Some(Polarity::OptOut)
     }
 
     /// Whether the column can be bound without a user.
@@ -331,18 +265,21 @@ impl Proposal {
         let given = Vec::from_iter(values.iter().filter(|value| !value.is_empty()));
         let is_flag = (1..=FLAG_VALUES_MAX).contains(&given.len());
         let has_answer = given.iter().any(|value| Wording::of(value).is_some());
+        let is_refusal = |value: &&String| Wording::of(value) == Some(Wording::Refused);
+        let is_worded =
+            given.iter().any(is_refusal) && given.iter().any(|value| speaks_of_consent(value));
         match self.evidence {
             Evidence::Clear | Evidence::Likely => {
-                is_flag || has_answer || (self.is_opt_out && !given.is_empty())
+                is_flag || has_answer || (self.is_opt_out() && !given.is_empty())
             }
-            Evidence::Possible => is_flag && has_answer,
-            Evidence::Weak => is_flag && given.iter().all(|value| Wording::of(value).is_some()),
-            Evidence::Absent => {
-                let is_refusal = |value: &&String| Wording::of(value) == Some(Wording::Refused);
-                is_flag
-                    && given.iter().any(is_refusal)
-                    && given.iter().any(|value| speaks_of_consent(value))
+            Evidence::Time => !given.is_empty(),
+            Evidence::Possible => is_flag && (has_answer || has_opposites(&given)),
+            Evidence::Weak => {
+                let mut readings = given.iter().filter_map(|value| Self::of(value, false));
+                let has_opt_out = readings.any(|one| one.has_clear_name() && one.is_opt_out());
+                is_flag && (is_yes_or_no(&given) || is_worded || has_opt_out)
             }
+            Evidence::Absent => is_flag && is_worded,
         }
     }
 
@@ -355,8 +292,8 @@ impl Proposal {
     /// Whether a value clearly agrees.
     pub fn agrees(self, value: &str) -> bool {
         match Wording::of_usual(value) {
-            Some(Wording::Yes) => !self.is_opt_out,
-            Some(Wording::No) => self.is_opt_out,
+            Some(Wording::Yes) => self.polarity == Some(Polarity::OptIn),
+            Some(Wording::No) => self.is_opt_out(),
             other => other == Some(Wording::Agreed),
         }
     }
@@ -365,7 +302,7 @@ impl Proposal {
     pub fn binding(self, table: &Name, column: &Name, values: &[String]) -> ConsentColumn {
         let mut agrees = Vec::from_iter(values.iter().filter(|one| self.agrees(one)).cloned());
         if agrees.is_empty() && self.has_clear_name() {
-            agrees.push(if self.is_opt_out { "no" } else { "yes" }.to_owned());
+            agrees.push(if self.is_opt_out() { "no" } else { "yes" }.to_owned());
         }
         ConsentColumn {
             table: table.clone(),
@@ -374,7 +311,7 @@ impl Proposal {
             medium: self.medium,
             topic: String::new(),
             agrees: agrees.into_iter().collect(),
-            blank_agrees: self.is_opt_out,
+            blank_agrees: self.is_opt_out(),
             latest_row: false,
         }
     }
@@ -387,7 +324,7 @@ impl Proposal {
             let columns = table.columns.iter().filter(|column| {
                 column.column_type == ColumnType::Text
                     && !is_identifier(table, &column.name)
-                    && find(&words(column.name.as_str()), UNRELATED).is_none()
+                    && !ColumnName::read(column.name.as_str()).has(UNRELATED)
                     && Self::of_column(table, column).is_none()
                     && !decided.iter().any(|one| one.is(&table.name, &column.name))
             });
@@ -491,12 +428,15 @@ mod tests {
             ("unsubscribed_at", "2026-03-01,"),
             ("status", "active,unsubscribed"),
             ("回访", "同意,不同意"),
+            ("勾选订阅", "已勾选,未勾选"),
         ] {
             assert_eq!(verdict(name, values, false), "doubtful", "{name}: {values}");
         }
         for (name, values) in [
             ("is_vip", "yes,no"),
             ("has_email", "true,false"),
+            ("Verified Email", "true,false"),
+            ("是否绑定微信", "是,否"),
             ("can_edit", "true,false"),
             ("calls", "0,1,2"),
             ("Cookie consent", "yes,no"),
@@ -546,9 +486,23 @@ mod tests {
             "撤销营销授权",
             "停止接收短信",
             "屏蔽营销短信",
+            "Marketing consent removed",
+            "Exclude from marketing",
+            "不要营销短信",
+            "emailable",
+            "doNotSolicit",
+            "撤回同意确认日期",
+            "marketing_flag",
+            "sms_consent_sent",
+            "Accepts terms and marketing",
+            "Marketing opt-in/opt-out",
+            "Do not email (opted out)",
+            "营销短信（不同意/同意）",
+            "短信营销授权取消",
         ] {
             assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
-            assert!(Proposal::of(name, false).expect(name).is_opt_out, "{name}");
+            let proposal = Proposal::of(name, false).expect(name);
+            assert!(!proposal.agrees("1") && !proposal.agrees("0"), "{name}");
         }
         for name in [
             "SMS consent (1 = yes, 0 = no)",
@@ -557,6 +511,63 @@ mod tests {
         ] {
             assert_eq!(verdict(name, "1,0", false), "doubtful", "{name}");
         }
+    }
+
+    #[test]
+    fn any_unknown_word_takes_the_meaning_from_a_name() {
+        for clear in ["accepts marketing", "sms opt out", "newsletter", "同意营销"] {
+            for word in ["lapsed", "sans", "2", "作废", "暂停"] {
+                for name in [format!("{word} {clear}"), format!("{clear} {word}")] {
+                    for is_occurrence in [false, true] {
+                        assert_eq!(
+                            verdict(&name, "yes,no,", is_occurrence),
+                            "doubtful",
+                            "{name}"
+                        );
+                        let proposal = Proposal::of(&name, is_occurrence).expect(&name);
+                        assert!(!proposal.agrees("yes") && !proposal.agrees("no"), "{name}");
+                        assert_eq!(proposal.medium, Medium::All, "{name}");
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_name_that_mentions_marketing_needs_the_values_of_a_yes_no_column() {
+        for values in [
+            "x,",
+            "开,关",
+            "yes,no,unknown",
+            "是",
+            "email,sms,do not contact",
+        ] {
+            assert_eq!(verdict("Skip SMS", values, false), "doubtful", "{values}");
+        }
+        for values in [
+            "0,1,2",
+            "ann@example.com,",
+            "google,bing,ask",
+            "yes,ann,bob",
+            "",
+        ] {
+            assert_eq!(verdict("Skip SMS", values, false), "ordinary", "{values}");
+        }
+    }
+
+    #[test]
+    fn a_header_and_a_name_must_agree_on_what_yes_means() {
+        let verdict = |header: &str, name: &str| {
+            let [header, name] = [header, name].map(|one| Proposal::of(one, false).expect(one));
+            let both = header.with_other_name(name);
+            (both.has_clear_name(), both.agrees("yes"))
+        };
+        assert_eq!(verdict("Email offers", "accepts_marketing"), (true, true));
+        assert_eq!(
+            verdict("Exclude from marketing", "marketing"),
+            (false, false)
+        );
+        assert_eq!(verdict("Unsubscribed", "newsletter"), (false, false));
     }
 
     #[test]
@@ -573,6 +584,9 @@ mod tests {
         assert_eq!(verdict("Accepts Marketing", "yes,", true), "clear");
         assert_eq!(verdict("是否退订", "是,否", true), "doubtful");
         assert_eq!(verdict("promo", "yes,no", true), "ordinary");
+        assert_eq!(verdict("是否微信支付", "是,否", true), "ordinary");
+        assert_eq!(verdict("不要电话", "是,否", true), "doubtful");
+        assert_eq!(verdict("Block SMS", "yes,no", true), "doubtful");
     }
 
     #[test]
