@@ -14,7 +14,7 @@ use tagma_core::{
     time::{Zone, zone},
 };
 
-use super::{Choice, Medium, Proposal, proposal::Wording, unbound_columns};
+use super::{Choice, Medium, Proposal, unbound_columns, wording::Wording};
 use crate::{Engine, Error, Host, Result, codec};
 
 const PREFIX: &str = "consent-column/";
@@ -199,7 +199,9 @@ impl ConsentColumn {
     pub fn refuses_when_named(&self, name: &Name, value: &str) -> bool {
         let agrees = match Proposal::of(name.as_str(), false) {
             Some(proposal) if proposal.has_polarity() => proposal.agrees(value),
-            _ => self.is_agreement(value),
+            // A guess would record the people who agree as refusing.
+            Some(_) => return Wording::of(value) == Some(Wording::Refused),
+            None => self.is_agreement(value),
         };
         !agrees && Wording::of(value).is_some()
     }

@@ -23,10 +23,10 @@ pub(super) const MESSAGES: &str = "message|messages|reminder|reminders|notificat
 /// These mean messages only beside an answer, or alone.
 pub(super) const OFFERS: &str = "信息|活动|优惠";
 /// These keep a customer from something, which may be marketing.
-const BLOCKS: &str = "suppress|stop|blacklist|黑名单|屏蔽|勿";
+pub(super) const BLOCKS: &str = "suppress|stop|blacklist|黑名单|屏蔽|勿";
 /// In an order, these also say how it was placed, paid or discounted.
 const SALES: &str = "promo|promos|promotion|promotions|promotional|offers|campaign|contact|phone|\
-    call|wechat|stop|推广|促销|广告|联系|手机|电话|微信|小程序";
+    call|wechat|推广|促销|广告|联系|手机|电话|微信|小程序";
 pub(super) const TIME: &str = "date|time|at|updated|changed|timestamp|时间|日期|更新";
 /// Facts about a consent other than its state, and consents to other things.
 pub(super) const UNRELATED: &str = "count|reason|source|level|url|cookie|cookies|tracking|terms|\
@@ -47,8 +47,13 @@ pub(super) const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收
 const RECEIVE: &str = "receive|接收";
 pub(super) const NEGATED: &str = "not|no|never|do not|未|不|撤回|取消";
 /// Words that change no meaning, and the possible answers as a header lists them.
-const NEUTRAL: &str = "is|has|to|of|for|by|via|be|given|status|state|flag|customer|buyer|member|\
-    user|yes no|yes or no|no yes|y n|是否|是|有|已|状态|标识|客户|会员|用户|号";
+const NEUTRAL: &str = "is|has|given|status|state|flag|yes no|yes or no|no yes|y n|\
+    是否|是|有|已|状态|标识";
+/// These change no meaning beside an answer and a word for marketing, as in `buyer_ok_to_email`.
+const CONNECTING: &str = "to|of|for|by|via|customer|buyer|member|user|客户|会员|用户|号";
+/// These are also parts of other words, such as `context`, so they count only with an affix.
+const COMMON_PARTS: &str = "text|texts|call|calls|phone|push|news|stop|edm";
+const AFFIXES: &str = "un|non|able|ed|ing|ped";
 
 /// The length of the longest word, in characters.
 const WORD_CHARS_MAX: usize = 16;
@@ -57,7 +62,7 @@ const WORD_CHARS_MAX: usize = 16;
 static VOCABULARY: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
     let lists = [
         MARKETING, MESSAGES, OFFERS, BLOCKS, TIME, UNRELATED, FACTS, OPT_OUT, OPT_IN, CONSENTS,
-        AGREES, REFUSES, NEGATED, NEUTRAL,
+        AGREES, REFUSES, NEGATED, NEUTRAL, CONNECTING,
     ];
     let lists = MEDIA.map(|(_, list)| list).into_iter().chain(lists);
     let known = lists.flat_map(|list| list.split('|'));
@@ -106,22 +111,22 @@ pub(super) struct ColumnName {
 
 impl ColumnName {
     /// Splits `name` so that the fewest characters are unknown, and then into the fewest words.
-    /// Spaces need not separate words, but a word in Latin letters is known wholly or not at all.
+    /// Spaces need not separate words, but a Latin word is known wholly or not at all.
     pub(super) fn read(name: &str) -> Self {
-        let mut letters: Vec<char> = Vec::new();
+        let mut characters: Vec<char> = Vec::new();
         let mut starts_word = Vec::new();
         for word in without_alternative(&words(name)).split(' ') {
             let mut follows_latin = false;
-            for letter in word.chars() {
-                starts_word.push(!(follows_latin && letter.is_ascii_alphabetic()));
-                letters.push(letter);
-                follows_latin = letter.is_ascii_alphabetic();
+            for character in word.chars() {
+                starts_word.push(!(follows_latin && character.is_ascii_alphabetic()));
+                characters.push(character);
+                follows_latin = character.is_ascii_alphabetic();
             }
         }
-        // The best reading of the letters before each position.
-        let mut best: Vec<Option<Self>> = vec![None; letters.len() + 1];
+        // The best reading of the characters before each position.
+        let mut best: Vec<Option<Self>> = vec![None; characters.len() + 1];
         best[0] = Some(Self::default());
-        for start in 0..letters.len() {
+        for start in 0..characters.len() {
             let Some(before) = best[start].take() else {
                 continue;
             };
@@ -135,8 +140,8 @@ impl ColumnName {
                 }
             };
             let mut text = String::new();
-            for (end, letter) in (start + 1..).zip(&letters[start..]).take(WORD_CHARS_MAX) {
-                text.push(*letter);
+            for (end, character) in (start + 1..).zip(&characters[start..]).take(WORD_CHARS_MAX) {
+                text.push(*character);
                 if let Some(word) = VOCABULARY.get(&text) {
                     let mut reading = before.clone();
                     reading.known.push(word);
@@ -144,21 +149,28 @@ impl ColumnName {
                 }
             }
             if starts_word[start] {
-                let next = (start + 1..letters.len()).find(|at| starts_word[*at]);
-                let end = next.unwrap_or(letters.len());
-                offer(end, before.with_unknown(&letters[start..end]));
+                let next = (start + 1..characters.len()).find(|at| starts_word[*at]);
+                let end = next.unwrap_or(characters.len());
+                offer(end, before.with_unknown(&characters[start..end]));
             }
         }
         best.pop().flatten().unwrap_or_default()
     }
 
     /// An unknown word still names what it starts or ends with, as `emailable` does.
-    fn with_unknown(mut self, letters: &[char]) -> Self {
-        let unknown = String::from_iter(letters);
-        let mut named = subjects().chain(OPT_OUT.split('|'));
-        let part = named.find(|one| unknown.starts_with(one) || unknown.ends_with(one));
+    fn with_unknown(mut self, characters: &[char]) -> Self {
+        let unknown = String::from_iter(characters);
+        let choices = [OPT_OUT, OPT_IN]
+            .into_iter()
+            .flat_map(|list| list.split('|'));
+        let part = choices.chain(subjects()).find(|word| {
+            let joined = word.replace(' ', "");
+            let rest = unknown.strip_prefix(&joined);
+            let rest = rest.or_else(|| unknown.strip_suffix(&joined));
+            rest.is_some_and(|rest| !is_in(word, COMMON_PARTS) || is_in(rest, AFFIXES))
+        });
         self.known.extend(part);
-        self.unknown_chars += letters.len();
+        self.unknown_chars += characters.len();
         self
     }
 
@@ -205,7 +217,7 @@ impl ColumnName {
     /// Whether it states a fact about an address or a message, and no choice.
     pub(super) fn is_fact(&self) -> bool {
         let has_fact = self.has(FACTS) || self.has(UNRELATED) || self.has("has|有");
-        has_fact && self.has_only(&[FACTS, UNRELATED, MESSAGES])
+        has_fact && self.has_only(&[FACTS, UNRELATED, MESSAGES, CONNECTING])
     }
 
     /// The only medium that it names, or all. An unknown word may be another medium.
@@ -228,7 +240,7 @@ impl ColumnName {
         let answer = Vec::from_iter(parts.iter().flatten().copied());
         match answer[..] {
             // A `marketing_flag` may mark either choice.
-            [] if self.has("flag|标识") => None,
+            [] if self.has("is|flag|标识") => None,
             _ if answer.iter().all(|one| matches!(one, Agreement | Receive)) => {
                 Some(Polarity::OptIn)
             }
@@ -260,12 +272,12 @@ fn subjects() -> impl Iterator<Item = &'static str> {
 /// The words of a name or value in lower case, separated by one space.
 pub(super) fn words(text: &str) -> String {
     let mut spaced = String::new();
-    for letter in text.chars() {
-        if letter.is_uppercase() && spaced.ends_with(char::is_lowercase) {
+    for character in text.chars() {
+        if character.is_uppercase() && spaced.ends_with(char::is_lowercase) {
             spaced.push(' ');
         }
-        spaced.push(if letter.is_alphanumeric() {
-            letter
+        spaced.push(if character.is_alphanumeric() {
+            character
         } else {
             ' '
         });
@@ -280,7 +292,7 @@ fn without_alternative(label: &str) -> String {
     if let Some((before, after)) = label.split_once('不') {
         let ends = after
             .char_indices()
-            .map(|(at, letter)| at + letter.len_utf8());
+            .map(|(at, character)| at + character.len_utf8());
         let mut repeated = ends.map(|end| &after[..end]);
         if let Some(rest) = repeated.find_map(|start| before.trim_end().strip_suffix(start)) {
             return format!("{rest}{after}");

@@ -25,6 +25,7 @@ mod sweep;
 mod table;
 mod view;
 mod watch;
+mod wording;
 
 pub use tagma_core::outbound::Medium;
 

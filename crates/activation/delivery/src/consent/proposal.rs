@@ -4,83 +4,42 @@ use std::collections::BTreeSet;
 
 use tagma_core::{
     catalog::Catalog,
-    outbound::{AGREED_WORDS, YES_WORDS},
     schema::{Column, ColumnType, Name, TableKind, TableSchema},
 };
 
 use super::{
     ConsentColumn, Medium,
     column_name::{
-        AGREES, CONSENTS, ColumnName, MARKETING, MESSAGES, NEGATED, OFFERS, OPT_IN, OPT_OUT,
-        Polarity, REFUSES, TIME, UNRELATED, is_in, words,
+        AGREES, BLOCKS, CONSENTS, ColumnName, MARKETING, MESSAGES, NEGATED, OFFERS, OPT_IN,
+        OPT_OUT, Polarity, REFUSES, TIME, UNRELATED,
     },
+    wording::{Wording, has_opposites, is_word, is_yes_or_no, speaks_of_consent},
 };
 use crate::Result;
 
 /// These are consent without another word that says so.
 const OPT_IN_WORDS: &str = "consent|consented|subscribed|newsletter|marketing|订阅";
 
-const NO: &str = "false|no|n|f|0|否|不|不是|无";
-/// The other states in which mailing tools send nothing.
-const INACTIVE: &str = "pending|withdrawn|revoked|denied|stop|cleaned|bounced|invalid|redacted";
-
 /// A column with more distinct values is no flag.
 const FLAG_VALUES_MAX: usize = 8;
 
-/// What a value says by its wording.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wording {
-    /// Its meaning depends on the column's name.
-    Yes,
-    /// Its meaning depends on the column's name.
-    No,
-    Agreed,
-    Refused,
-}
-
-impl Wording {
-    /// All plain spellings of yes, no and agreement.
-    pub(super) fn usual_values() -> impl Iterator<Item = &'static str> {
-        let lists = [YES_WORDS, NO, AGREED_WORDS].into_iter();
-        lists.flat_map(|list| list.split('|'))
-    }
-
-    /// The wording of a value in lower case, if it is one of [`Self::usual_values`].
-    pub(super) fn of_usual(value: &str) -> Option<Self> {
-        if is_in(value, NO) {
-            Some(Self::No)
-        } else if is_in(value, YES_WORDS) {
-            Some(Self::Yes)
-        } else {
-            is_in(&value.replace(['_', '-'], " "), AGREED_WORDS).then_some(Self::Agreed)
-        }
-    }
-
-    pub(super) fn of(value: &str) -> Option<Self> {
-        let label = words(value);
-        let has = |list: &'static str| find(&label, list).is_some();
-        let is_negated = has(NEGATED) && (has(CONSENTS) || has(AGREES) || label.is_ascii());
-        let refuses = if has(OPT_OUT) {
-            is_opt_out(&label)
-        } else {
-            is_negated || has(REFUSES) || has(INACTIVE) || label.ends_with("撤回")
-        };
-        Self::of_usual(value).or(refuses.then_some(Self::Refused))
-    }
-}
+/// A longer value is a text, and no choice from a list.
+const CHOICE_BYTES_MAX: usize = 64;
 
 /// How strongly a column's name speaks of consent, strongest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Evidence {
     /// It is consent, and is bound if its values are known.
     Clear,
+    /// Any value may refuse, as the time of an opt-out does.
+    AnyValue,
     /// It is consent, but its values or its topic need a decision.
     Likely,
-    /// It is the time of a choice that may be a refusal.
-    Time,
     /// It is consent to something, if its values are answers.
     Possible,
-    /// It names marketing, a medium or messages, and is consent if it is a yes/no column.
+    /// It names marketing itself or a prohibition, and is consent if it has two values.
+    Suggestive,
+    /// It names a medium or messages, and is consent if it is a yes/no column.
     Weak,
     /// Only its values can speak of consent.
     Absent,
@@ -99,7 +58,7 @@ impl Evidence {
             let may_refuse = name.polarity() != Some(Polarity::OptIn);
             let is_withdrawal = name.has(OPT_OUT) || (name.has(CONSENTS) && name.has(NEGATED));
             if (is_choice || is_withdrawal) && may_refuse && !is_occurrence {
-                return Some(Self::Time);
+                return Some(Self::AnyValue);
             }
         } else if is_related && (is_choice || is_bare_choice || name.has(OPT_OUT)) {
             // Without a word for marketing, 授权 is also the access that an app is granted.
@@ -110,6 +69,8 @@ impl Evidence {
                 Self::Possible
             } else if name.polarity().is_some() {
                 Self::Clear
+            } else if name.has(OPT_OUT) {
+                Self::AnyValue
             } else {
                 Self::Likely
             });
@@ -118,8 +79,17 @@ impl Evidence {
         }
         let has_subject = name.has_subject() || (name.has(OFFERS) && name.has_only(&[OFFERS]));
         let is_other = name.is_fact() || (is_occurrence && !is_answer && name.may_describe_sale());
-        let is_weak = name.has(OPT_IN) || (has_subject && !is_other);
-        is_weak.then_some(Self::Weak)
+        let has_choice = name.has(OPT_IN) || (is_related && name.has(OPT_OUT));
+        let is_pointed = ["marketing|营销", NEGATED, BLOCKS]
+            .iter()
+            .any(|list| name.has(list));
+        let is_only_marketing = name.has(MARKETING) && name.has_only(&[MARKETING, MESSAGES]);
+        let evidence = if is_related && (is_pointed || is_only_marketing) {
+            Self::Suggestive
+        } else {
+            Self::Weak
+        };
+        (has_choice || (has_subject && !is_other)).then_some(evidence)
     }
 }
 
@@ -132,46 +102,6 @@ pub struct Proposal {
     /// What "yes" means, if the name leaves no doubt.
     polarity: Option<Polarity>,
     evidence: Evidence,
-}
-
-/// The first entry of `list` in `label`. An English one must be whole words.
-fn find(label: &str, list: &'static str) -> Option<&'static str> {
-    let padded = format!(" {label} ");
-    list.split('|').find(|word| {
-        padded.contains(&format!(" {word} ")) || (!word.is_ascii() && label.contains(word))
-    })
-}
-
-/// Whether `label` has a word for an opt-out that is not negated.
-fn is_opt_out(label: &str) -> bool {
-    find(label, OPT_OUT).is_some_and(|word| find(&label.replace(word, ""), NEGATED).is_none())
-}
-
-/// Whether the values that are not blank can be those of a yes/no column in any wording: two
-/// words, or answers and one more word.
-fn is_yes_or_no(given: &[&String]) -> bool {
-    let others = Vec::from_iter(given.iter().filter(|value| Wording::of(value).is_none()));
-    let is_word = |value: &str| !value.contains(|one: char| one.is_ascii_digit() || one == '@');
-    (given.len() <= 2 || others.len() <= 1) && others.iter().all(|value| is_word(value))
-}
-
-/// Whether one value is the negation of another, as 未勾选 is of 已勾选.
-fn has_opposites(given: &[&String]) -> bool {
-    given.iter().any(|value| {
-        let mut stems = ["un", "not ", "未", "不"]
-            .iter()
-            .filter_map(|not| value.strip_prefix(not));
-        stems.any(|stem| {
-            given
-                .iter()
-                .any(|other| other != value && other.ends_with(stem))
-        })
-    })
-}
-
-/// Whether a value has a word for consent, as `unsubscribed` and 不同意 have.
-fn speaks_of_consent(value: &str) -> bool {
-    find(&words(value), CONSENTS).is_some()
 }
 
 /// Whether each row is an occurrence such as an order. A row whose key names its person describes
@@ -215,8 +145,11 @@ impl Proposal {
         let proposal = proposals.reduce(Self::with_other_name)?;
         match column.column_type {
             ColumnType::Bool | ColumnType::Int | ColumnType::Text => Some(proposal),
-            ColumnType::Date | ColumnType::Timestamp if proposal.evidence == Evidence::Time => {
-                Some(proposal)
+            ColumnType::Date | ColumnType::Timestamp if proposal.may_be_withdrawal() => {
+                Some(Self {
+                    evidence: Evidence::AnyValue,
+                    ..proposal
+                })
             }
             _ => None,
         }
@@ -238,14 +171,19 @@ impl Proposal {
         self.evidence == Evidence::Clear
     }
 
-    /// Whether the name tells what "yes" means.
+    /// Whether the name determines what "yes" means.
     pub(super) fn has_polarity(self) -> bool {
         self.polarity.is_some()
     }
 
     /// Whether the name only mentions marketing, as those of many other columns do.
     pub fn has_weak_name(self) -> bool {
-        self.evidence == Evidence::Weak
+        self.evidence >= Evidence::Suggestive
+    }
+
+    /// Whether a time under this name may be that of a refusal.
+    fn may_be_withdrawal(self) -> bool {
+        self.evidence <= Evidence::Likely && self.polarity != Some(Polarity::OptIn)
     }
 
     fn is_opt_out(self) -> bool {
@@ -264,22 +202,28 @@ impl Proposal {
     pub fn may_be_consent(self, values: &[String]) -> bool {
         let given = Vec::from_iter(values.iter().filter(|value| !value.is_empty()));
         let is_flag = (1..=FLAG_VALUES_MAX).contains(&given.len());
-        let has_answer = given.iter().any(|value| Wording::of(value).is_some());
+        let has_answer = || given.iter().any(|value| Wording::of(value).is_some());
         let is_refusal = |value: &&String| Wording::of(value) == Some(Wording::Refused);
         let is_worded =
-            given.iter().any(is_refusal) && given.iter().any(|value| speaks_of_consent(value));
+            || given.iter().any(is_refusal) && given.iter().any(|value| speaks_of_consent(value));
         match self.evidence {
             Evidence::Clear | Evidence::Likely => {
-                is_flag || has_answer || (self.is_opt_out() && !given.is_empty())
+                is_flag || has_answer() || (self.is_opt_out() && !given.is_empty())
             }
-            Evidence::Time => !given.is_empty(),
-            Evidence::Possible => is_flag && (has_answer || has_opposites(&given)),
-            Evidence::Weak => {
-                let mut readings = given.iter().filter_map(|value| Self::of(value, false));
-                let has_opt_out = readings.any(|one| one.has_clear_name() && one.is_opt_out());
-                is_flag && (is_yes_or_no(&given) || is_worded || has_opt_out)
+            Evidence::AnyValue => !given.is_empty(),
+            Evidence::Possible => is_flag && (has_answer() || has_opposites(&given)),
+            Evidence::Suggestive if given.len() <= 2 && given.iter().all(|one| is_word(one)) => {
+                is_flag
             }
-            Evidence::Absent => is_flag && is_worded,
+            Evidence::Suggestive | Evidence::Weak => {
+                let names_opt_out = |value: &&String| {
+                    let reading = (value.len() <= CHOICE_BYTES_MAX).then(|| Self::of(value, false));
+                    let reading = reading.flatten();
+                    reading.is_some_and(|one| one.has_clear_name() && one.is_opt_out())
+                };
+                is_flag && (is_yes_or_no(&given) || is_worded() || given.iter().any(names_opt_out))
+            }
+            Evidence::Absent => is_flag && is_worded(),
         }
     }
 
@@ -428,6 +372,14 @@ mod tests {
             ("unsubscribed_at", "2026-03-01,"),
             ("status", "active,unsubscribed"),
             ("回访", "同意,不同意"),
+            ("unsubscribed_on", "1,2,3,4,5,6,7,8,9"),
+            ("marketing list", "excluded,included"),
+            ("不要短信", "1,2"),
+            ("Promotional Texts", "on,off"),
+            ("uncontactable", "yes,no"),
+            ("是否订阅会员", "是,否"),
+            ("is_marketing", "yes,no"),
+            ("consent_to_be_given", "yes,no"),
             ("勾选订阅", "已勾选,未勾选"),
         ] {
             assert_eq!(verdict(name, values, false), "doubtful", "{name}: {values}");
@@ -435,6 +387,10 @@ mod tests {
         for (name, values) in [
             ("is_vip", "yes,no"),
             ("has_email", "true,false"),
+            ("context_os_name", "ios,android"),
+            ("context_device_ad_tracking_enabled", "true,false"),
+            ("contact_type", "person,company"),
+            ("marketing_opt_in_level", "single_opt_in,confirmed_opt_in"),
             ("Verified Email", "true,false"),
             ("是否绑定微信", "是,否"),
             ("can_edit", "true,false"),
@@ -586,6 +542,7 @@ mod tests {
         assert_eq!(verdict("promo", "yes,no", true), "ordinary");
         assert_eq!(verdict("是否微信支付", "是,否", true), "ordinary");
         assert_eq!(verdict("不要电话", "是,否", true), "doubtful");
+        assert_eq!(verdict("opted_out_at_checkout", "yes,no", true), "doubtful");
         assert_eq!(verdict("Block SMS", "yes,no", true), "doubtful");
     }
 
