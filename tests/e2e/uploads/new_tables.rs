@@ -1,5 +1,7 @@
 //! What a load without optional flags decides about a new table, and what the next files do to it.
 
+use std::ops::Range;
+
 use anyhow::Result;
 use serde_json::json;
 use tagma_tests::harness::Server;
@@ -59,6 +61,32 @@ fn a_detected_key_counts_an_order_once_and_hides_no_other_row() -> Result<()> {
         write("clash.csv", &format!("{new}{clash}\n"))?;
         shell.says("load clash.csv --table bookings", 1, OTHER_RECORD)?;
     }
+    Ok(())
+}
+
+#[test]
+fn a_long_export_is_compared_with_the_orders_inside_and_outside_its_period() -> Result<()> {
+    let server = Server::start_with(&["--shards", "2"])?;
+    let shell = Shell {
+        server: &server,
+        token: None,
+    };
+    let write = |name: &str, numbers: Range<u32>, last: &str| {
+        let order = |n: u32| format!("N{n},m{},2026-03-{:02},10\n", n % 50, 1 + n / 100);
+        let rows = String::from_iter(numbers.rev().map(order));
+        shell.write(name, &format!("{HEADER}{rows}{last}"))
+    };
+    write("first.csv", 0..1_500, "")?;
+    let create = "load first.csv --table orders --id member --time paid_at --create";
+    shell.says(create, 0, "the key is `order_no`")?;
+    // The stored order N850 is from 9 March, and N5 from 1 March.
+    for clash in ["N850,x,2026-03-09,70", "N5,x,2026-03-12,10"] {
+        write("clash.csv", 860..1_600, clash)?;
+        shell.says("load clash.csv --table orders", 1, OTHER_RECORD)?;
+    }
+    write("next.csv", 860..1_600, "")?;
+    shell.notes("load next.csv --table orders", 0)?;
+    assert_eq!(shell.totals("orders")?, "1600,16000");
     Ok(())
 }
 

@@ -25,6 +25,12 @@ use crate::{
 const LITERALS_MAX: usize = 2_000;
 const LITERAL_BYTES_MAX: usize = 128 * 1024;
 
+/// From this number of rows on, their keys are first searched among the stored rows of their period.
+const PERIOD_SEARCH_ROWS_MIN: usize = 500;
+
+/// That search reads at most so many stored rows for each of them.
+const PERIOD_ROWS_PER_ROW: usize = 3;
+
 /// A row that would be loaded, or a stored row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EffectRow {
@@ -103,23 +109,48 @@ impl<'t> RowLayout<'t> {
         people: &PeopleEstimate,
     ) -> Result<Vec<EffectRow>> {
         let mut rows = Vec::new();
-        for sql in self.stored_queries(new, people) {
-            for mut values in select_with_guests(context, point, &sql).await? {
-                let oneid = match values.remove(0) {
-                    Value::Int(oneid) => i64::try_from(oneid).ok(),
-                    _ => None,
-                };
-                rows.push(EffectRow {
-                    owner: oneid.map(|own| people.survivors.get(&own).copied().unwrap_or(own)),
-                    values,
-                    is_deletion: false,
-                });
-            }
+        let mut missing = Vec::from_iter(new);
+        // A search by key reads the whole table, but a repeated row usually has its earlier time.
+        if let Some(sql) = self.period_query(new) {
+            let width = self.table.key.len();
+            let wanted = BTreeSet::from_iter(new.iter().map(|row| &row.values[..width]));
+            rows = read_rows(context, point, &sql, people).await?;
+            rows.retain(|row| wanted.contains(&row.values[..width]));
+            let found = BTreeSet::from_iter(rows.iter().map(|row| &row.values[..width]));
+            missing.retain(|row| !found.contains(&row.values[..width]));
+            // The search by key returns all rows with a first key column again.
+            let searched = BTreeSet::from_iter(missing.iter().map(|row| &row.values[0]));
+            rows.retain(|row| !searched.contains(&row.values[0]));
+        }
+        for sql in self.key_queries(&missing, people) {
+            rows.extend(read_rows(context, point, &sql, people).await?);
         }
         Ok(rows)
     }
 
-    fn stored_queries(&self, new: &[EffectRow], people: &PeopleEstimate) -> Vec<String> {
+    /// The query for some stored rows from the first to the last time of the `new` rows. `None`
+    /// unless a key has only one row.
+    fn period_query(&self, new: &[EffectRow]) -> Option<String> {
+        if new.len() < PERIOD_SEARCH_ROWS_MIN || !self.table.has_table_keys() {
+            return None;
+        }
+        let time = self.table.time.as_ref()?;
+        let position = self.position(time)?;
+        let times = new.iter().map(|row| &row.values[position]);
+        let times = times.filter(|time| !time.is_null());
+        Some(format!(
+            "SELECT {columns} FROM {table} WHERE {time} >= {first} AND {time} <= {last} \
+             LIMIT {limit}",
+            columns = self.select_list(),
+            table = quoted(&self.table.name),
+            time = quoted(time),
+            first = literal(times.clone().min()?),
+            last = literal(times.max()?),
+            limit = PERIOD_ROWS_PER_ROW * new.len()
+        ))
+    }
+
+    fn key_queries(&self, new: &[&EffectRow], people: &PeopleEstimate) -> Vec<String> {
         let table = self.table;
         if table.kind == TableKind::Events {
             return Vec::new();
@@ -132,7 +163,16 @@ impl<'t> RowLayout<'t> {
             wanted.extend(people.survivors.keys().map(i64::to_string));
             "oneid".to_owned()
         };
-        let oneid = if table.kind.is_of_people() {
+        // The rows are distinct anyway. Grouped by person, they come from the blocks in memory.
+        let name = quoted(&table.name);
+        let select = format!("SELECT DISTINCT {} FROM {name}", self.select_list());
+        let lists = literal_lists(wanted).into_iter();
+        Vec::from_iter(lists.map(|list| format!("{select} WHERE {column} IN ({list})")))
+    }
+
+    /// The OneID, and then its columns.
+    fn select_list(&self) -> String {
+        let oneid = if self.table.kind.is_of_people() {
             "oneid"
         } else {
             "CAST(NULL AS BIGINT) AS no_person"
@@ -141,12 +181,7 @@ impl<'t> RowLayout<'t> {
             .columns
             .iter()
             .map(|name| format!(", {}", quoted(name)));
-        let columns = String::from_iter(columns);
-        // The rows are distinct anyway. Grouped by person, they come from the blocks in memory.
-        let name = quoted(&table.name);
-        let select = format!("SELECT DISTINCT {oneid}{columns} FROM {name}");
-        let lists = literal_lists(wanted).into_iter();
-        Vec::from_iter(lists.map(|list| format!("{select} WHERE {column} IN ({list})")))
+        format!("{oneid}{}", String::from_iter(columns))
     }
 
     /// The rows that would be added and removed if the `new` rows were written, in order, over the
@@ -200,6 +235,28 @@ impl<'t> RowLayout<'t> {
                 *own < other.values[position] && !(row.is_deletion && own.is_null())
             })
     }
+}
+
+/// Runs a query that selects a [`RowLayout::select_list`].
+async fn read_rows(
+    context: &Context,
+    point: &ReadPoint,
+    sql: &str,
+    people: &PeopleEstimate,
+) -> Result<Vec<EffectRow>> {
+    let mut rows = Vec::new();
+    for mut values in select_with_guests(context, point, sql).await? {
+        let oneid = match values.remove(0) {
+            Value::Int(oneid) => i64::try_from(oneid).ok(),
+            _ => None,
+        };
+        rows.push(EffectRow {
+            owner: oneid.map(|own| people.survivors.get(&own).copied().unwrap_or(own)),
+            values,
+            is_deletion: false,
+        });
+    }
+    Ok(rows)
 }
 
 /// Whether each row of `batch` is a deletion.
