@@ -290,48 +290,58 @@ impl<'a> Comparison<'a> {
             is_earlier = self.with_days_before(&period, EARLIER_DAYS);
         }
         let earlier = self.totals(span.after, amount, &is_earlier).await?;
-        let mut found = Vec::new();
         if earlier.rows < ROWS_MIN {
-            return Ok(found);
+            return Ok(Vec::new());
         }
-        if !only_appends && (may_delete || amount.is_some()) && !self.has_lost_rows(span.after) {
-            let now = self.totals(span.through, amount, ALL).await?;
-            // The share that is expected to remain. The remaining rows must still have amounts.
-            let kept = if self.has_confirmed_deletions() {
-                (now.rows as f64 / earlier.rows as f64).min(1.0)
-            } else {
-                1.0
-            };
-            if may_delete && has_fallen(earlier.rows as f64 * kept, now.rows as f64) {
-                let cause = Cause::Rows {
-                    before: earlier.rows,
-                    after: now.rows,
-                };
-                found.push(self.finding(None, cause));
-            } else if has_fallen(earlier.sum * kept, now.sum) {
-                let cause = Cause::Sum {
-                    before: earlier.sum,
-                    after: now.sum,
-                };
-                found.push(self.finding(amount, cause));
-            }
-        }
+        let mut mean = None;
+        let mut respellings = Vec::new();
         // If rows have no `_seq` of their own, all rows are compared, and a few new ones cannot
         // displace a frequent value.
         let is_minor = span.rows.saturating_mul(FREQUENT_ONE_IN) < earlier.rows;
-        if span.rows < ROWS_MIN || (is_minor && !self.has_arrivals()) {
-            return Ok(found);
+        if span.rows >= ROWS_MIN && (!is_minor || self.has_arrivals()) {
+            let new = self.totals(span.through, amount, &is_new).await?;
+            mean = changed_mean(&earlier, &new)
+                .map(|(before, after)| self.finding(amount, Cause::Mean { before, after }));
+            if new.rows >= ROWS_MIN && earlier.rows <= COUNTED_ROWS_MAX {
+                let mut columns = category_columns(self.table, &events);
+                columns.retain(|one| self.is_unchanged(old, one) && self.may_have_few_values(one));
+                respellings = self.respellings(columns, &is_earlier, &is_new).await?;
+            }
         }
-        let new = self.totals(span.through, amount, &is_new).await?;
-        if let Some((before, after)) = changed_mean(&earlier, &new).filter(|_| found.is_empty()) {
-            found.push(self.finding(amount, Cause::Mean { before, after }));
+        // This comes last, because it updates the blocks from which the earlier rows are read.
+        let mut fall = None;
+        if !only_appends && (may_delete || amount.is_some()) && !self.has_lost_rows(span.after) {
+            fall = self.fall(&earlier, amount, may_delete).await?;
         }
-        if new.rows >= ROWS_MIN && earlier.rows <= COUNTED_ROWS_MAX {
-            let mut columns = category_columns(self.table, &events);
-            columns.retain(|one| self.is_unchanged(old, one) && self.may_have_few_values(one));
-            found.extend(self.respellings(columns, &is_earlier, &is_new).await?);
+        Ok(fall.or(mean).into_iter().chain(respellings).collect())
+    }
+
+    /// The finding that the rows or their sum have fallen from the `earlier` totals.
+    async fn fall(
+        &self,
+        earlier: &Totals,
+        amount: Option<&Name>,
+        may_delete: bool,
+    ) -> Result<Option<Finding>> {
+        let now = self.totals(self.span.through, amount, ALL).await?;
+        // The share that is expected to remain. The remaining rows must still have amounts.
+        let kept = if self.has_confirmed_deletions() {
+            (now.rows as f64 / earlier.rows as f64).min(1.0)
+        } else {
+            1.0
+        };
+        if may_delete && has_fallen(earlier.rows as f64 * kept, now.rows as f64) {
+            let cause = Cause::Rows {
+                before: earlier.rows,
+                after: now.rows,
+            };
+            return Ok(Some(self.finding(None, cause)));
         }
-        Ok(found)
+        let cause = Cause::Sum {
+            before: earlier.sum,
+            after: now.sum,
+        };
+        Ok(has_fallen(earlier.sum * kept, now.sum).then(|| self.finding(amount, cause)))
     }
 
     /// Finds values with a new spelling, in those `columns` that are neither sensitive nor
@@ -537,7 +547,7 @@ impl<'a> Comparison<'a> {
         Ok(counts.collect())
     }
 
-    /// Runs SQL at an index, including guests' rows. The table has `_seq` if
+    /// Runs SQL at an index, including guests' rows. It may read `_seq` if
     /// [`Self::has_arrivals`].
     async fn select(&self, index: LogIndex, sql: &str) -> Result<Vec<Row>> {
         let point = self.point;
@@ -545,7 +555,9 @@ impl<'a> Comparison<'a> {
         snapshot.published.clear();
         snapshot.manifests.clear();
         snapshot.reads_guests = true;
-        snapshot.show_arrivals(|table| table.name == self.table.name && self.has_arrivals());
+        // With the additional column, the table would not be read from the blocks in memory.
+        let reads_arrivals = self.has_arrivals() && sql.contains("_seq");
+        snapshot.show_arrivals(|table| table.name == self.table.name && reads_arrivals);
         let _permit = self.context.gates.insights.enter().await?;
         select_unscoped(self.context, point, &snapshot, sql).await
     }

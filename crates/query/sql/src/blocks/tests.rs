@@ -18,7 +18,7 @@ use tagma_core::catalog::ProducerId;
 use tagma_core::id::{Owners, RowSeq, guest_slot};
 use tagma_core::journal::{ErasedData, Retraction};
 use tagma_core::row_changes::{RowChange, RowCutoff, RowSet};
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::schema::{Column, ColumnType, TableKind, TableSchema};
 use tagma_core::{LogIndex, OneId};
 
 use super::BlockCache;
@@ -438,4 +438,23 @@ fn kept_rows_are_not_read_again_until_a_purge_an_erasure_or_a_deletion() {
             0
         );
     }
+}
+
+#[test]
+fn a_table_that_shows_arrivals_is_not_kept_as_a_second_copy() {
+    let history = History::new(0);
+    let orders = &history.shop.world.tables[1];
+    let mut with_arrivals = orders.clone();
+    Arc::make_mut(&mut with_arrivals.schema)
+        .columns
+        .push(Column {
+            name: name(SEQ),
+            column_type: ColumnType::Int,
+        });
+    let kept_bytes = |at: &TableAt| {
+        history.read(whole(at, &["state"]), history.index, true);
+        history.shop.world.runtime.extension::<BlockCache>().bytes()
+    };
+    assert_eq!(kept_bytes(&with_arrivals), 0);
+    assert!(kept_bytes(orders) > 0);
 }

@@ -138,7 +138,8 @@ fn rows_of(batch: &RecordBatch, people: &[i64]) -> Result<RecordBatch> {
         .iter()
         .take_while(|own| Some(*own) <= owners.last())
     {
-        row += owners[row..].partition_point(|owner| owner < person);
+        // The next row is usually near, and all rows have been decoded anyway.
+        row += owners[row..].iter().take_while(|own| *own < person).count();
         while owners.get(row) == Some(person) {
             rows.push(row as u32);
             row += 1;
