@@ -188,6 +188,8 @@ fn a_no_counts_under_the_new_name_of_its_column() -> Result<()> {
         "promo_ok\nM0,yes\nM1,no\n",
         "mktg\nM0,maybe\nM2,no\n",
         "unsubscribed\nM0,no\nM3,yes\n",
+        "marketing_consent_removed\nM0,no\n",
+        "declined\nM0,no\n",
     ] {
         is_held(&shop, &format!("member_no,{rows}"), "probably renamed")?;
     }

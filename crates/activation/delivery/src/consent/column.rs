@@ -14,7 +14,12 @@ use tagma_core::{
     time::{Zone, zone},
 };
 
-use super::{Choice, Medium, Proposal, unbound_columns, wording::Wording};
+use super::{
+    Choice, Medium, Proposal,
+    column_name::{ColumnName, NEGATED, REFUSES},
+    unbound_columns,
+    wording::Wording,
+};
 use crate::{Engine, Error, Host, Result, codec};
 
 const PREFIX: &str = "consent-column/";
@@ -197,11 +202,13 @@ impl ConsentColumn {
     /// Whether a value in lower case clearly refuses once the column has a new name, which can
     /// reverse its meaning.
     pub fn refuses_when_named(&self, name: &Name, value: &str) -> bool {
+        let words = ColumnName::read(name.as_str());
+        let may_reverse = words.has(REFUSES) || words.has(NEGATED);
         let agrees = match Proposal::of(name.as_str(), false) {
             Some(proposal) if proposal.has_polarity() => proposal.agrees(value),
-            // A guess would record the people who agree as refusing.
-            Some(_) => return Wording::of(value) == Some(Wording::Refused),
-            None => self.is_agreement(value),
+            None if !may_reverse => self.is_agreement(value),
+            // A guess could record the people who agree as refusing.
+            _ => return Wording::of(value) == Some(Wording::Refused),
         };
         !agrees && Wording::of(value).is_some()
     }

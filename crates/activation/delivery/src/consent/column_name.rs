@@ -51,9 +51,11 @@ const NEUTRAL: &str = "is|has|given|status|state|flag|yes no|yes or no|no yes|y 
     是否|是|有|已|状态|标识";
 /// These change no meaning beside an answer and a word for marketing, as in `buyer_ok_to_email`.
 const CONNECTING: &str = "to|of|for|by|via|customer|buyer|member|user|客户|会员|用户|号";
-/// These are also parts of other words, such as `context`, so they count only with an affix.
+/// These are also parts of other words, such as `context`, so they count only beside an affix or
+/// a long word.
 const COMMON_PARTS: &str = "text|texts|call|calls|phone|push|news|stop|edm";
-const AFFIXES: &str = "un|non|able|ed|ing|ped";
+const AFFIXES: &str = "un|non|dont|all|able|ed|ing|ped";
+const LONG_WORD_CHARS: usize = 5;
 
 /// The length of the longest word, in characters.
 const WORD_CHARS_MAX: usize = 16;
@@ -167,7 +169,9 @@ impl ColumnName {
             let joined = word.replace(' ', "");
             let rest = unknown.strip_prefix(&joined);
             let rest = rest.or_else(|| unknown.strip_suffix(&joined));
-            rest.is_some_and(|rest| !is_in(word, COMMON_PARTS) || is_in(rest, AFFIXES))
+            rest.is_some_and(|rest| {
+                !is_in(word, COMMON_PARTS) || is_in(rest, AFFIXES) || rest.len() >= LONG_WORD_CHARS
+            })
         });
         self.known.extend(part);
         self.unknown_chars += characters.len();
@@ -195,6 +199,11 @@ impl ColumnName {
         last.is_some_and(|word| is_in(word, list))
     }
 
+    /// Whether it has several known words.
+    pub(super) fn is_phrase(&self) -> bool {
+        self.known.len() > 1
+    }
+
     fn is_understood(&self) -> bool {
         self.unknown_chars == 0
     }
@@ -217,7 +226,9 @@ impl ColumnName {
     /// Whether it states a fact about an address or a message, and no choice.
     pub(super) fn is_fact(&self) -> bool {
         let has_fact = self.has(FACTS) || self.has(UNRELATED) || self.has("has|有");
-        has_fact && self.has_only(&[FACTS, UNRELATED, MESSAGES, CONNECTING])
+        has_fact
+            && !self.has("newsletter")
+            && self.has_only(&[FACTS, UNRELATED, MESSAGES, CONNECTING])
     }
 
     /// The only medium that it names, or all. An unknown word may be another medium.

@@ -13,7 +13,7 @@ use super::{
         AGREES, BLOCKS, CONSENTS, ColumnName, MARKETING, MESSAGES, NEGATED, OFFERS, OPT_IN,
         OPT_OUT, Polarity, REFUSES, TIME, UNRELATED,
     },
-    wording::{Wording, has_opposites, is_word, is_yes_or_no, speaks_of_consent},
+    wording::{Wording, has_opposites, is_choice, is_yes_or_no, speaks_of_consent},
 };
 use crate::Result;
 
@@ -37,7 +37,8 @@ enum Evidence {
     Likely,
     /// It is consent to something, if its values are answers.
     Possible,
-    /// It names marketing itself or a prohibition, and is consent if it has two values.
+    /// It names marketing itself, a prohibition or only messages, and is consent if it has two
+    /// values.
     Suggestive,
     /// It names a medium or messages, and is consent if it is a yes/no column.
     Weak,
@@ -83,8 +84,9 @@ impl Evidence {
         let is_pointed = ["marketing|营销", NEGATED, BLOCKS]
             .iter()
             .any(|list| name.has(list));
-        let is_only_marketing = name.has(MARKETING) && name.has_only(&[MARKETING, MESSAGES]);
-        let evidence = if is_related && (is_pointed || is_only_marketing) {
+        let is_only_messages =
+            name.has_only(&[MARKETING, MESSAGES]) && (name.has(MARKETING) || name.is_phrase());
+        let evidence = if is_related && (is_pointed || is_only_messages) {
             Self::Suggestive
         } else {
             Self::Weak
@@ -161,7 +163,9 @@ impl Proposal {
         let mut stronger = std::cmp::min_by_key(self, other, |one| one.evidence);
         if self.polarity != other.polarity {
             stronger.polarity = None;
-            stronger.evidence = stronger.evidence.max(Evidence::Likely);
+            if stronger.has_clear_name() {
+                stronger.evidence = Evidence::Likely;
+            }
         }
         stronger
     }
@@ -212,9 +216,11 @@ impl Proposal {
             }
             Evidence::AnyValue => !given.is_empty(),
             Evidence::Possible => is_flag && (has_answer() || has_opposites(&given)),
-            Evidence::Suggestive if given.len() <= 2 && given.iter().all(|one| is_word(one)) => {
+            Evidence::Suggestive if given.len() <= 2 && given.iter().all(|one| is_choice(one)) => {
                 is_flag
             }
+            // One word beside blanks is a tick.
+            Evidence::Weak if given.len() == 1 && values.len() > 1 => is_choice(given[0]),
             Evidence::Suggestive | Evidence::Weak => {
                 let names_opt_out = |value: &&String| {
                     let reading = (value.len() <= CHOICE_BYTES_MAX).then(|| Self::of(value, false));
@@ -375,6 +381,12 @@ mod tests {
             ("unsubscribed_on", "1,2,3,4,5,6,7,8,9"),
             ("marketing list", "excluded,included"),
             ("不要短信", "1,2"),
+            ("email_notifications", "on,off"),
+            ("sms_status", "active,blocked"),
+            ("exclude_from_email", "excluded,"),
+            ("DONTCALL", "yes,no"),
+            ("pushdisabled", "yes,no"),
+            ("customer_has_newsletter", "yes,no"),
             ("Promotional Texts", "on,off"),
             ("uncontactable", "yes,no"),
             ("是否订阅会员", "是,否"),
@@ -389,6 +401,7 @@ mod tests {
             ("has_email", "true,false"),
             ("context_os_name", "ios,android"),
             ("context_device_ad_tracking_enabled", "true,false"),
+            ("wechat_gender", "1,2"),
             ("contact_type", "person,company"),
             ("marketing_opt_in_level", "single_opt_in,confirmed_opt_in"),
             ("Verified Email", "true,false"),
@@ -524,6 +537,10 @@ mod tests {
             (false, false)
         );
         assert_eq!(verdict("Unsubscribed", "newsletter"), (false, false));
+        let names = ["Unsubscribed At (UTC)", "unsubscribed_at"];
+        let [header, name] = names.map(|one| Proposal::of(one, false).expect(one));
+        let times = split("1,2,3,4,5,6,7,8,9");
+        assert!(header.with_other_name(name).may_be_consent(&times));
     }
 
     #[test]

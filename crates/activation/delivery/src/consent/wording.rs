@@ -64,10 +64,10 @@ fn is_opt_out(label: &str) -> bool {
 }
 
 /// Whether the values that are not blank are those of a yes/no column: answers with at most one
-/// more word, two opposites, or up to two marks such as `x` and `-1`.
+/// more word, two opposites, or up to two marks such as `x` and 关.
 pub(super) fn is_yes_or_no(given: &[&String]) -> bool {
     let others = Vec::from_iter(given.iter().filter(|value| Wording::of(value).is_none()));
-    let is_mark = |value: &&String| value.trim_start_matches('-').chars().count() <= 1;
+    let is_mark = |value: &&String| value.chars().count() == 1 && is_word(value);
     let has_answers = match others[..] {
         [] => true,
         [other] => given.len() > 1 && is_word(other),
@@ -76,8 +76,13 @@ pub(super) fn is_yes_or_no(given: &[&String]) -> bool {
     has_answers || (given.len() <= 2 && (given.iter().all(is_mark) || has_opposites(given)))
 }
 
+/// Whether a value can be one of two choices: a word, or a code of one digit.
+pub(super) fn is_choice(value: &str) -> bool {
+    is_word(value) || value.trim_start_matches('-').len() == 1
+}
+
 /// Whether a value is no number, time or address.
-pub(super) fn is_word(value: &str) -> bool {
+fn is_word(value: &str) -> bool {
     !value.contains(|one: char| one.is_ascii_digit() || one == '@')
 }
 

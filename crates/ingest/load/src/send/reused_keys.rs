@@ -5,10 +5,7 @@
 //! and no version, a file is held if it uses a key for what looks like another row. A key with a
 //! product or a store is also checked within each file, however the table was made.
 
-use arrow::{
-    array::{Array, ArrayRef, RecordBatch},
-    compute::{concat_batches, sort_to_indices, take_record_batch},
-};
+use arrow::array::{Array, ArrayRef, RecordBatch};
 use tagma_client::{Failure, thousands};
 use tagma_core::{
     ErrorKind, Message, message,
@@ -34,7 +31,7 @@ use crate::{
 /// Longer files are read several times, so that their keys take about 256 MiB.
 const ROWS_PER_PASS: u64 = 10_000_000;
 /// Of a longer file, this many evenly spaced rows are compared with the table, because every 2,000
-/// new keys cost the server one scan.
+/// keys cost the server one scan.
 const COMPARED_ROWS_MAX: u64 = 200_000;
 
 /// The hashes of one row. Those of its [`RecordColumns`] and its customer are 0 without a value.
@@ -209,23 +206,10 @@ impl ComparedRows {
         let numbers = self.seen..self.seen + rows.num_rows() as u64;
         self.seen = numbers.end;
         let kept = select(&rows, numbers.map(|row| row.is_multiple_of(self.step)));
-        self.batches.push(kept);
-    }
-
-    /// The rows of each request. They are in the order of their times, because the server first
-    /// searches the period of a request.
-    fn into_requests(self) -> Vec<RecordBatch> {
-        let Some(first) = self.batches.first() else {
-            return Vec::new();
-        };
-        let mut rows = concat_batches(first.schema_ref(), &self.batches).expect("one schema");
-        if let [times] = &columns_named(&rows, &self.table.time)[..] {
-            let order = sort_to_indices(times, None, None).expect("times have an order");
-            rows = take_record_batch(&rows, &order).expect("its own rows");
+        for start in (0..kept.num_rows()).step_by(CHECKED_ROWS_MAX) {
+            let length = CHECKED_ROWS_MAX.min(kept.num_rows() - start);
+            self.batches.push(kept.slice(start, length));
         }
-        let starts = (0..rows.num_rows()).step_by(CHECKED_ROWS_MAX);
-        let length = |start: usize| CHECKED_ROWS_MAX.min(rows.num_rows() - start);
-        Vec::from_iter(starts.map(|start| rows.slice(start, length(start))))
     }
 }
 
@@ -369,7 +353,7 @@ impl Run<'_> {
         let (rows, _) = self.read_rows(file, plan, rows, ComparedRows::add).await?;
         let mut found = Replacements::default();
         let mut compared = 0;
-        for batch in rows.into_requests() {
+        for batch in rows.batches {
             let (rows_ipc, count) = encode(&[batch]);
             let request = CheckRowsRequest {
                 table: table.name.to_string(),
