@@ -25,7 +25,7 @@ use crate::{
 const LITERALS_MAX: usize = 2_000;
 const LITERAL_BYTES_MAX: usize = 128 * 1024;
 
-/// From this number of rows on, their keys are first searched among the stored rows of their period.
+/// The keys of at least this many rows are first searched among the stored rows of their period.
 const PERIOD_SEARCH_ROWS_MIN: usize = 500;
 
 /// That search reads at most so many stored rows for each of them.
@@ -118,7 +118,7 @@ impl<'t> RowLayout<'t> {
             rows.retain(|row| wanted.contains(&row.values[..width]));
             let found = BTreeSet::from_iter(rows.iter().map(|row| &row.values[..width]));
             missing.retain(|row| !found.contains(&row.values[..width]));
-            // The search by key returns all rows with a first key column again.
+            // The search by key compares only the first key column, and would repeat these rows.
             let searched = BTreeSet::from_iter(missing.iter().map(|row| &row.values[0]));
             rows.retain(|row| !searched.contains(&row.values[0]));
         }

@@ -31,7 +31,7 @@ use crate::{
 /// Longer files are read several times, so that their keys take about 256 MiB.
 const ROWS_PER_PASS: u64 = 10_000_000;
 /// Of a longer file, this many evenly spaced rows are compared with the table, because every 2,000
-/// keys cost the server one scan.
+/// new keys cost the server one scan.
 const COMPARED_ROWS_MAX: u64 = 200_000;
 
 /// The hashes of one row. Those of its [`RecordColumns`] and its customer are 0 without a value.

@@ -11,7 +11,6 @@ use tagma_core::schema::TableSchema;
 use tagma_core::{LogIndex, ShardId};
 
 use super::kept_table::KeptTable;
-use crate::arrow_types::SEQ;
 use crate::runtime::Extension;
 use crate::tables::TableAt;
 
@@ -69,9 +68,7 @@ impl TableKey {
         for table in at.stored_tables() {
             // Their rows change in ways that have no history.
             let is_built_in = BUILT_IN.contains(&table.schema.name.as_str());
-            // A table that shows `_seq` would be a second copy, and is read for its newest rows.
-            let shows_arrivals = table.schema.column(SEQ).is_some();
-            let is_kept = !is_built_in && !shows_arrivals && table.before.is_none();
+            let is_kept = !is_built_in && table.before.is_none();
             let history = table.history.filter(|_| is_kept)?;
             let expiry = table.hidden.cutoff().map(|cutoff| cutoff.index);
             let removals = [history.deleted, table.erased.last()];

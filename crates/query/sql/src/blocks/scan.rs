@@ -113,7 +113,9 @@ impl BlockScan {
     async fn open(context: Arc<TaskContext>, read: BlockRead) -> Result<Self> {
         let at = &read.at;
         let runtime = context.session_config().get_extension::<SqlRuntime>();
-        let known = runtime.as_ref().zip(TableKey::of(at));
+        // A table that shows `_seq` would be kept as a second copy, and its new rows are few.
+        let key = TableKey::of(at).filter(|_| !at.skips_earlier_arrivals(&read.filters));
+        let known = runtime.as_ref().zip(key);
         let entry = known.and_then(|(own, key)| {
             own.extension::<BlockCache>()
                 .open(key, at.index, &read.names)

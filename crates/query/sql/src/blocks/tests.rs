@@ -8,7 +8,7 @@ use arrow::array::{ArrayRef, AsArray};
 use arrow::datatypes::TimestampMicrosecondType;
 use datafusion::common::ScalarValue;
 use datafusion::execution::memory_pool::MemoryConsumer;
-use datafusion::logical_expr::{ident, lit};
+use datafusion::logical_expr::{Expr, ident, lit};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -441,20 +441,23 @@ fn kept_rows_are_not_read_again_until_a_purge_an_erasure_or_a_deletion() {
 }
 
 #[test]
-fn a_table_that_shows_arrivals_is_not_kept_as_a_second_copy() {
+fn a_read_of_the_newest_arrivals_keeps_no_blocks() {
     let history = History::new(0);
-    let orders = &history.shop.world.tables[1];
-    let mut with_arrivals = orders.clone();
+    let mut with_arrivals = history.shop.world.tables[1].clone();
     Arc::make_mut(&mut with_arrivals.schema)
         .columns
         .push(Column {
             name: name(SEQ),
             column_type: ColumnType::Int,
         });
-    let kept_bytes = |at: &TableAt| {
-        history.read(whole(at, &["state"]), history.index, true);
+    let kept_bytes = |filters: &[Expr]| {
+        let mut read = whole(&with_arrivals, &["state"]);
+        read.filters = filters.to_vec();
+        for _ in 0..3 {
+            history.read(read.clone(), history.index, true);
+        }
         history.shop.world.runtime.extension::<BlockCache>().bytes()
     };
-    assert_eq!(kept_bytes(&with_arrivals), 0);
-    assert!(kept_bytes(orders) > 0);
+    assert_eq!(kept_bytes(&[ident(SEQ).gt_eq(lit(1_i64))]), 0);
+    assert!(kept_bytes(&[]) > 0);
 }

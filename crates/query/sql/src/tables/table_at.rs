@@ -19,7 +19,7 @@ use super::exposure::Exposure;
 use super::predicate::column_ranges;
 use super::retracted::Retracted;
 use super::scan::StoredRows;
-use crate::arrow_types::ONEID;
+use crate::arrow_types::{ONEID, SEQ};
 use crate::columns;
 use crate::run::{Bounds, RunMeta, SectionMeta};
 
@@ -238,6 +238,15 @@ impl TableAt {
     pub(crate) fn times_passing(&self, filters: &[Expr]) -> Option<Bounds> {
         let exposure = Exposure::new(&self.schema, self.zone, self.zone);
         column_ranges(filters, &exposure).remove(self.schema.time.as_ref()?.as_str())
+    }
+
+    /// Whether `filters` are true only for rows from some `_seq` on.
+    pub(crate) fn skips_earlier_arrivals(&self, filters: &[Expr]) -> bool {
+        self.schema.column(SEQ).is_some() && {
+            let exposure = Exposure::new(&self.schema, self.zone, self.zone);
+            let ranges = column_ranges(filters, &exposure);
+            ranges.get(SEQ).is_some_and(|arrivals| arrivals.min > 0)
+        }
     }
 
     /// Whether a section may hold a visible row.
