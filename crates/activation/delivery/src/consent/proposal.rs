@@ -484,20 +484,19 @@ mod tests {
 
     #[test]
     fn any_unknown_word_takes_the_meaning_from_a_name() {
+        let mut names = Vec::new();
         for clear in ["accepts marketing", "sms opt out", "newsletter", "同意营销"] {
             for word in ["lapsed", "sans", "2", "作废", "暂停"] {
-                for name in [format!("{word} {clear}"), format!("{clear} {word}")] {
-                    for is_occurrence in [false, true] {
-                        assert_eq!(
-                            verdict(&name, "yes,no,", is_occurrence),
-                            "doubtful",
-                            "{name}"
-                        );
-                        let proposal = Proposal::of(&name, is_occurrence).expect(&name);
-                        assert!(!proposal.agrees("yes") && !proposal.agrees("no"), "{name}");
-                        assert_eq!(proposal.medium, Medium::All, "{name}");
-                    }
-                }
+                names.extend([format!("{word} {clear}"), format!("{clear} {word}")]);
+            }
+        }
+        for name in &names {
+            for is_occurrence in [false, true] {
+                let found = verdict(name, "yes,no,", is_occurrence);
+                assert_eq!(found, "doubtful", "{name}");
+                let proposal = Proposal::of(name, is_occurrence).expect(name);
+                assert!(!proposal.agrees("yes") && !proposal.agrees("no"), "{name}");
+                assert_eq!(proposal.medium, Medium::All, "{name}");
             }
         }
     }
