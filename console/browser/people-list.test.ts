@@ -51,9 +51,10 @@ beforeAll(async () => {
   await cli("tag", "run");
   await apply(CAMPAIGN);
   await cli("campaign", "start", "calls");
-  await cli("consent", "set", "texts", "opted_out", "13800138001");
   const assigned = async () => expect(await cli("task", "list")).toMatchObject({ total: 4 });
   await vi.waitFor(assigned, { timeout: 45_000, interval: 200 });
+  // An earlier opt-out would prevent the task.
+  await cli("consent", "set", "texts", "opted_out", "13800138001");
 });
 afterAll(() => server?.stop());
 

@@ -39,7 +39,8 @@ test.each(languages)("a large send is scheduled and approved (%s)", async (langu
   await author.page.getByLabel(wizard("time.input")).fill("2099-03-08T10:00");
   await inspect(author, `send-time.${language}`);
   await button(author, wizard("start.count", { count: everyone })).click();
-  await author.page.getByRole("dialog").getByText("2099-03-08 10:00").waitFor();
+  const confirmation = author.page.getByRole("dialog");
+  await confirmation.getByText("2099-03-08 10:00 UTC+8", { exact: true }).waitFor();
   await inspect(author, `send-confirmation.${language}`);
   await button(author, wizard("confirm.request")).click();
   await author.page.getByText(t("approval.who")).waitFor();
