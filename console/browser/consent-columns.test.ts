@@ -22,13 +22,16 @@ test.each(languages)("a send skips those who have not agreed (%s)", async (langu
   const tab = await open({ language, user: "marketer", path });
   const { page } = tab;
   const setUp = page.getByRole("button", { name: t("setUp") });
-  await setUp.click();
+  await page
+    .getByTestId("consent")
+    .getByRole("button", { name: t("setUp") })
+    .click();
   const dialog = page.getByRole("dialog");
   expect(await dialog.getByRole("checkbox", { name: /^是/ }).isChecked()).toBe(true);
   expect(await tab.axe()).toEqual([]);
   await dialog.getByRole("button", { name: t("enforce"), exact: true }).click();
   await page.getByText(useDeliveriesT.in(language)("reason.no_consent")).waitFor();
-  await setUp.waitFor({ state: "detached" });
+  await expect.poll(() => setUp.count()).toBe(0);
   const { columns } = await policy.listConsentColumns(CONSENT_COLUMN);
   expect(columns).toMatchObject([{ state: "bound", agrees: ["是"], blankAgrees: false }]);
 });
@@ -69,7 +72,9 @@ test.each(languages)("a list keeps an opt-out, which a reason lifts (%s)", async
   await channels.setConsent(optOut);
   await tab.visit(withFragment(paths.person(refuser), { tab: "consent" }));
   const rows = page.getByRole("row").filter({ hasText: channel });
-  await rows.filter({ hasText: t("source.import") }).waitFor();
+  // An override is the word of the user who gave its reason.
+  const override = rows.filter({ hasText: t("reason", { reason: "signed the form again" }) });
+  await override.filter({ hasText: `${t("source.staff")} · admin` }).waitFor();
   expect(await tab.axe()).toEqual([]);
   await rows.getByRole("button", { name: t("lift") }).click();
   const lift = dialog(t("lift")).getByRole("button", { name: t("lift") });
