@@ -1,6 +1,6 @@
 // From an audience to a report: the wizard, progress and its controls, channels and consent.
 import type { Locator, Page } from "playwright-core";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { ChannelService } from "../src/api/gen/tagma/delivery/v1/channel_service_pb";
 import { DeliveryService } from "../src/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { paths, withFragment } from "../src/app/paths";
@@ -259,6 +259,16 @@ test("an admin connects a sync channel, and a typed secret is stored", async () 
 test("an opt-out on a person's page and one by address are removed in the dry run", async () => {
   const channel = await saveChannel({ kind: "sandbox" });
   const [first, second] = [await oneidIn(AUDIENCE), await oneidIn("lifecycle = '活跃'")];
+  // A refusal follows its person to the channels of other tests.
+  onTestFinished(async () => {
+    const oneids = [first, second].map(BigInt);
+    await api(ChannelService).setConsent({
+      channel,
+      oneids,
+      status: "lift_refusal",
+      reason: "Test",
+    });
+  });
   const tab = await open({
     language: "en",
     user: "marketer",
