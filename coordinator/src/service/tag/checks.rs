@@ -4,7 +4,7 @@
 //! The unpublished values are queried at the run's index, through a draft of their manifest.
 //! `tagma_core::gate` decides whether a test fails.
 
-use std::io::Cursor;
+use std::{collections::BTreeSet, io::Cursor};
 
 use arrow::{array::AsArray, datatypes::Int64Type, error::ArrowError, ipc::reader::StreamReader};
 use futures::TryStreamExt;
@@ -51,9 +51,27 @@ pub(super) struct LiveVersion {
     pub(super) stats: TagStats,
 }
 
+/// Adds the deciles to the statistics of the numbers, dates and timestamps on which the shards
+/// agree. `shards` has each tag's statistics per shard. Returns the positions of the others.
+pub(super) fn add_agreed_deciles(
+    tags: &mut [TagManifestEntry],
+    shards: &[Vec<TagStats>],
+) -> BTreeSet<usize> {
+    let mut open = BTreeSet::new();
+    for (position, (entry, shards)) in tags.iter_mut().zip(shards).enumerate() {
+        let mut tenths = Tenths::default();
+        tenths.add_shards((0, entry.kind), shards);
+        if tenths.ask().is_some() {
+            open.insert(position);
+        } else {
+            entry.stats.deciles = tenths.finish().pop().unwrap_or_default().1;
+        }
+    }
+    open
+}
+
 impl PublicationChecks<'_> {
-    /// Adds the deciles to the statistics of numbers, dates and timestamps. `shards` has each tag's
-    /// statistics per shard; a tag is queried only if the deciles in them differ.
+    /// Adds the deciles of the tags that [`add_agreed_deciles`] has left `open`.
     ///
     /// # Errors
     /// Those of counting.
@@ -61,15 +79,11 @@ impl PublicationChecks<'_> {
         &self,
         tags: &mut [TagManifestEntry],
         shards: &[Vec<TagStats>],
+        open: &BTreeSet<usize>,
     ) -> Result<()> {
         let (mut batch, mut bytes) = (Vec::new(), 0);
-        for (entry, shards) in tags.iter_mut().zip(shards) {
-            let mut tenths = Tenths::default();
-            tenths.add_shards((0, entry.kind), shards);
-            if tenths.ask().is_none() {
-                entry.stats.deciles = tenths.finish().pop().unwrap_or_default().1;
-                continue;
-            }
+        let all = tags.iter_mut().zip(shards).enumerate();
+        for (_, (entry, shards)) in all.filter(|(position, _)| open.contains(position)) {
             let sizes = entry.shards.iter().map(|shard| shard.section.length);
             bytes += sizes.sum::<u64>();
             batch.push((entry, shards.as_slice()));

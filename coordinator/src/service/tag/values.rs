@@ -26,7 +26,7 @@ use tokio::time::Instant;
 use super::{
     PublishedVersion, TagService,
     active_runs::{ActiveRuns, Running},
-    checks::{LiveVersion, PublicationChecks},
+    checks::{LiveVersion, PublicationChecks, add_agreed_deciles},
     finalize::settle,
     global::given_tags,
     inputs::{RunReads, filter_outcomes, job_spec, resolve_forms, run_reads},
@@ -202,6 +202,7 @@ impl TagService {
         let mut prepared = self.prepare(run).await?;
         let results = self.compute(run, &mut prepared).await?;
         let (mut manifest, shards) = manifest_of(run, &prepared, results)?;
+        let open = add_agreed_deciles(&mut manifest.tags, &shards);
         let draft = self.put_manifest(run, &manifest).await?;
         let checks = PublicationChecks {
             router: &self.context.router,
@@ -211,10 +212,11 @@ impl TagService {
             draft: &draft.key,
             level: run.catalog.level,
         };
-        checks.add_deciles(&mut manifest.tags, &shards).await?;
+        checks
+            .add_deciles(&mut manifest.tags, &shards, &open)
+            .await?;
         let failed = self.judge(run, &prepared, &manifest, &checks).await?;
-        let is_whole = manifest.tags.iter().all(|tag| tag.stats.deciles.is_empty());
-        let object = match is_whole {
+        let object = match open.is_empty() {
             true => draft,
             false => self.put_manifest(run, &manifest).await?,
         };

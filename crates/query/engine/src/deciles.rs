@@ -26,21 +26,25 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
     let shift = (u64::BITS - range.leading_zeros()).saturating_sub(BUCKET_BITS);
     let bucket = |raw: i64| (raw.wrapping_sub(min) as u64 >> shift) as usize;
     let mut counts = vec![0_u32; bucket(max) + 1];
-    let skipped = each_chunk(section, min, |raws| {
+    let zero = 0.clamp(min, max);
+    let skipped = each_chunk(section, zero, |raws| {
         for raw in raws {
             let count = &mut counts[bucket(*raw)];
             *count = count.wrapping_add(1);
         }
     })?;
-    let rows = skipped + counts.iter().copied().map(u64::from).sum::<u64>();
+    counts[bucket(zero)] += skipped;
+    let rows = counts.iter().copied().map(u64::from).sum::<u64>();
     let ranks = Vec::from_iter(decile_ranks(rows).filter(|_| rows > 0));
-    let (lowest, ranks) = ranks.split_at(ranks.partition_point(|rank| *rank <= skipped));
-    let lowest = lowest.iter().map(|_| min);
-    let wanted = locate(&counts, skipped, ranks);
+    let wanted = locate(&counts, &ranks);
     let value = |raw: i64| decile_value(section.kind(), raw);
-    if shift == 0 || wanted.is_empty() {
+    // If `zero` is the minimum, the skipped values come first in bucket 0.
+    let is_zero = |(bucket, position): &(usize, usize)| {
+        zero == min && *bucket == 0 && *position < skipped as usize
+    };
+    if shift == 0 || wanted.iter().all(is_zero) {
         let raws = wanted.iter().map(|(bucket, _)| min + *bucket as i64);
-        return Ok(lowest.chain(raws).map(value).collect());
+        return Ok(raws.map(value).collect());
     }
     // For each bucket that contains a decile, the number of the list that collects its values.
     let mut lists = vec![u8::MAX; counts.len()];
@@ -48,7 +52,7 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
         lists[*bucket] = list;
     }
     let (mut collected, mut kept) = (vec![Vec::new(); wanted.len()], Vec::new());
-    each_chunk(section, min, |raws| {
+    each_chunk(section, zero, |raws| {
         // With skewed values, these buckets are large, and a branch would often be mispredicted.
         let mut count = 0;
         kept.resize(raws.len(), 0);
@@ -60,11 +64,18 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
             collected[usize::from(lists[bucket(*raw)])].push(*raw);
         }
     })?;
-    let raws = wanted.iter().map(|(bucket, position)| {
-        let list = &mut collected[usize::from(lists[*bucket])];
-        *list.select_nth_unstable(*position).1
+    let raws = wanted.iter().map(|&(own, mut position)| {
+        let list = &mut collected[usize::from(lists[own])];
+        if own == bucket(zero) {
+            match position.checked_sub(list.iter().filter(|raw| **raw < zero).count()) {
+                Some(later) if later < skipped as usize => return zero,
+                Some(_) => position -= skipped as usize,
+                None => {}
+            }
+        }
+        *list.select_nth_unstable(position).1
     });
-    Ok(lowest.chain(raws).map(value).collect())
+    Ok(raws.map(value).collect())
 }
 
 fn raw(value: &Value) -> Option<i64> {
@@ -76,9 +87,9 @@ fn raw(value: &Value) -> Option<i64> {
     }
 }
 
-/// The bucket of each of `ranks`, and its position among the sorted values of that bucket. `before`
-/// is the number of values that precede the first bucket.
-fn locate(counts: &[u32], mut before: u64, ranks: &[u64]) -> Vec<(usize, usize)> {
+/// The bucket of each of `ranks`, and its position among the sorted values of that bucket.
+fn locate(counts: &[u32], ranks: &[u64]) -> Vec<(usize, usize)> {
+    let mut before = 0;
     let mut bucket = 0;
     let located = ranks.iter().map(|&rank| {
         while before + u64::from(counts[bucket]) < rank {
@@ -90,20 +101,26 @@ fn locate(counts: &[u32], mut before: u64, ranks: &[u64]) -> Vec<(usize, usize)>
     located.collect()
 }
 
-/// Visits the values of each chunk. Values that equal `min` may be skipped, as it is often a zero
-/// that most people have. Returns the number of skipped values.
-fn each_chunk(section: &TagSection, min: i64, mut visit: impl FnMut(&[i64])) -> Result<u64, Error> {
+/// Visits the values of each chunk. Values that equal `zero` may be skipped, as most people often
+/// have it. Returns the number of skipped values.
+fn each_chunk(
+    section: &TagSection,
+    zero: i64,
+    mut visit: impl FnMut(&[i64]),
+) -> Result<u32, Error> {
     let (mut people, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
+    let mut others = ChunkSet::default();
     let mut skipped = 0;
     for chunk in 0..section.chunks() {
         people.fill(chunk_len(section.population(), chunk));
         let stored = section.stored(chunk);
         if let (ColumnData::Dense(codes), Some(bounds)) = (stored.column()?.data, stored.bounds())
-            && codes.base() == min
             && section.patches(chunk).is_empty()
+            && codes.other_than(zero, &mut others)
         {
-            codes.above_base(&mut people);
-            skipped += u64::from(bounds.rows.saturating_sub(people.count()));
+            people.and(&others);
+            people.and_container(&stored.presence()?);
+            skipped += bounds.rows.saturating_sub(people.count());
         }
         section.decode_present(chunk, &people, &mut decoded)?;
         visit(&decoded.raws);
@@ -120,7 +137,7 @@ mod tests {
 
     #[test]
     fn deciles_are_the_sorted_values_at_their_ranks() {
-        let cases: [Vec<i64>; 9] = [
+        let cases: [Vec<i64>; 12] = [
             vec![7],
             vec![i64::MAX, i64::MIN, 0, -1],
             (0..30_000).map(|n| n % 5 - 2).collect(),
@@ -129,6 +146,12 @@ mod tests {
             (0..30_000).map(|n| (n % 20 / 19) * n).collect(),
             (0..30_000).map(|n| (n % 2) * n).collect(),
             (0..30_000).map(|n| (n % 7 - 3).max(0)).collect(),
+            (0..30_000).map(|n| (n % 3 - 1) * n).collect(),
+            (0..30_000)
+                .map(|n| (n % 3 - 1) * (n % 4))
+                .chain([1 << 30])
+                .collect(),
+            (0..30_000).map(|n| (n % 9 / 8) * (n - 900)).collect(),
             (0..999).map(|n| n % 3).chain([1 << 50]).collect(),
         ];
         // Codes are sparse with a stride of 5, and dense with one of 1.

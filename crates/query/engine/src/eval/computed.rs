@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     chunk::ChunkSet,
-    section::{self, ChunkValues, TagSection},
+    section::{self, ChunkValues, DecodedChunk, TagSection},
 };
 
 /// Cached results of a leaf that reads one tag, indexed by offset from the section's smallest raw
@@ -77,6 +77,7 @@ impl MemoRange {
 
 impl Memo {
     /// The cached result for `key`. On a miss, calls `compute` and caches its result.
+    #[inline]
     fn get_or(
         &mut self,
         range: MemoRange,
@@ -98,13 +99,35 @@ impl Narrower<'_> {
     /// Keeps in `set` only the people for whom the leaf is TRUE.
     pub(super) fn keep_computed(&mut self, leaf: usize, set: &mut ChunkSet) -> Result<(), Error> {
         let program = self.program;
-        let columns = Columns::load(&program.sections, &program.computed[leaf].slots, self.chunk)?;
-        let memo = &mut self.scratch.memos[leaf];
+        let ComputedLeaf {
+            node,
+            slots,
+            memo: range,
+            ..
+        } = &program.computed[leaf];
+        let columns = Columns::load(&program.sections, slots, self.chunk)?;
+        let holds =
+            |position| columns.compute(position, |value_of| scalar::matches(node, value_of));
+        let mut decoded = DecodedChunk::default();
+        let mut memo = None;
+        if let (Some(range), [(slot, _)]) = (range, columns.columns.as_slice())
+            && let Some(section) = &program.sections[*slot]
+        {
+            section.decode(self.chunk, set, &mut decoded)?;
+            memo = Some((*range, &mut self.scratch.memos[leaf]));
+        }
         let mut kept = self.scratch.arena.lend();
-        for position in set.iter() {
-            if columns.holds(&program.computed[leaf], position, memo)? {
-                kept.insert(position);
-            }
+        let words = kept.words_mut();
+        for (row, position) in set.list().into_iter().enumerate() {
+            let is_kept = match &mut memo {
+                Some((range, memo)) => {
+                    let has_value = decoded.validity[row / 64] >> (row % 64) & 1 == 1;
+                    let key = range.key(has_value.then_some(decoded.raws[row]));
+                    memo.get_or(*range, key, || holds(position))?
+                }
+                None => holds(position)?,
+            };
+            words[usize::from(position) / 64] |= u64::from(is_kept) << (position % 64);
         }
         std::mem::swap(set, &mut kept);
         self.scratch.arena.give_back(kept);
@@ -137,17 +160,6 @@ impl<'a> Columns<'a> {
             }
         }
         Ok(Self { columns })
-    }
-
-    fn holds(&self, leaf: &ComputedLeaf, position: u16, memo: &mut Memo) -> Result<bool, Error> {
-        let compute = || self.compute(position, |value_of| scalar::matches(&leaf.node, value_of));
-        match (leaf.memo, self.columns.as_slice()) {
-            (Some(range), [(_, column)]) => {
-                let key = range.key(column.raw(position));
-                memo.get_or(range, key, compute)
-            }
-            _ => compute(),
-        }
     }
 
     /// The value of a node for one person.

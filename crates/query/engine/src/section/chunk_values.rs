@@ -26,7 +26,7 @@ impl ChunkValues<'_> {
     }
 
     /// The raw value of a person, for a tag that is not a set.
-    #[inline]
+    #[cfg(test)]
     pub(crate) fn raw(&self, position: u16) -> Option<i64> {
         match self.patches_of(position) {
             [] => self.column.raw(position),

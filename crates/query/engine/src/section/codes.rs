@@ -186,19 +186,28 @@ impl<'a> Codes<'a> {
         (self.count as usize).div_ceil(64)
     }
 
-    /// Sets `out` to the indexes of the codes that are not 0.
-    pub(crate) fn above_base(&self, out: &mut ChunkSet) {
+    /// Sets `out` to the indexes whose value is not `raw`, and perhaps some beyond the last.
+    /// Returns `false` instead if no code means `raw`.
+    pub(crate) fn other_than(&self, raw: i64, out: &mut ChunkSet) -> bool {
+        let code = self.code_range(raw, raw).filter(|_| raw >= self.base);
+        let fits = |code: &u64| code.checked_shr(self.width.into()).unwrap_or(0) == 0;
+        let Some(code) = code.map(|(code, _)| code).filter(fits) else {
+            return false;
+        };
         out.clear();
         if self.width >= 8 {
-            let largest = u64::MAX >> (64 - self.width);
-            return kernel::range(self.bytes, self.width, 1, largest, out.words_mut());
+            kernel::range(self.bytes, self.width, code, code, out.words_mut());
+            out.words_mut().iter_mut().for_each(|word| *word = !*word);
+            return true;
         }
         let (words, _) = self.bytes.as_chunks::<8>();
-        for plane in words.chunks(self.plane_words().max(1)) {
+        for (plane, bit) in words.chunks(self.plane_words().max(1)).zip(0..) {
+            let same = (code >> bit & 1).wrapping_neg();
             for (found, word) in out.words_mut().iter_mut().zip(plane) {
-                *found |= u64::from_le_bytes(*word);
+                *found |= u64::from_le_bytes(*word) ^ same;
             }
         }
+        true
     }
 
     /// The code at `index`, which is below [`Self::count`].
