@@ -222,6 +222,7 @@ impl RowAnswers for ChunkAnswers<'_> {
         let answer = self.answers.get(query)?;
         match &answer.tally {
             Tally::Steps(steps) if answer.failed.is_empty() => Some(steps),
+            Tally::Edge(edges) if answer.failed.is_empty() => edges.few(),
             _ => None,
         }
     }

@@ -118,9 +118,8 @@ impl Tally {
             (Self::Edge(edges), _, [times, arrivals]) => {
                 let times = numbers_of(times)?.values();
                 let arrivals = numbers_of(arrivals)?.values();
-                for (row, place) in rows {
-                    edges.add(place, (times[row], arrivals[row]), cell(row)?);
-                }
+                let added = edges.add_rows(places, (&times, &arrivals), &columns[0]);
+                added.map_err(Error::Row)?;
             }
             _ => return self.add_rows(places),
         }
