@@ -204,17 +204,23 @@ impl Gather for ShardRows {
         if self.fallback.is_some() {
             return None;
         }
-        if !self.interleaves || self.shard.is_some() {
+        if !self.interleaves {
             return Some(self.rows(part));
         }
-        let all = self.clone();
-        let rows_of = move |shard: ShardId| {
-            let mut one = all.clone();
+        let shards = stream::iter(self.rows_by_shard(part));
+        Some(shards.flatten_unordered(SHARDS_AHEAD).boxed())
+    }
+
+    fn rows_by_shard(&self, part: PartRef) -> Vec<GatheredRows> {
+        if self.shard.is_some() || !part.of_people {
+            return vec![self.rows(part)];
+        }
+        let rows_of = |shard: ShardId| {
+            let mut one = self.clone();
             one.restrict_to(shard);
             one.rows(part.clone())
         };
-        let shards = stream::iter(self.router.shards(self.index)).map(rows_of);
-        Some(shards.flatten_unordered(SHARDS_AHEAD).boxed())
+        Vec::from_iter(self.router.shards(self.index).into_iter().map(rows_of))
     }
 
     fn child_rows(&self) -> ChildRows {

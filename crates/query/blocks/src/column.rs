@@ -1,6 +1,6 @@
 //! `Column`: values in the form that the operators read, and their conversion from and to Arrow.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, BooleanBufferBuilder, Date32Array, Decimal128Array,
@@ -74,7 +74,20 @@ impl Column {
     /// # Errors
     /// None in practice.
     pub fn of_nulls(data_type: &DataType, rows: usize) -> Result<Self> {
-        Self::from_arrow(&new_null_array(data_type, 1))?.repeated(rows)
+        static NO_STRINGS: LazyLock<Arc<Dictionary>> =
+            LazyLock::new(|| Encoder::default().finish());
+        let zeros = Numbers::constant(0, rows);
+        let values = match data_type {
+            DataType::Boolean => Values::Bools(BooleanBuffer::new_unset(rows)),
+            DataType::Utf8 => Values::Texts(zeros, Arc::clone(&NO_STRINGS)),
+            DataType::Int64
+            | DataType::Date32
+            | DataType::Decimal128(..)
+            | DataType::Timestamp(TimeUnit::Microsecond, _) => Values::Numbers(zeros),
+            _ => return Self::from_arrow(&new_null_array(data_type, 1))?.repeated(rows),
+        };
+        let nulls = (rows > 0).then(|| NullBuffer::new_null(rows));
+        Ok(Self::new(data_type.clone(), values, nulls))
     }
 
     /// The values of `array`, which may also be a dictionary of strings or have 64-bit decimals.

@@ -24,6 +24,8 @@ const CALL_ROWS: usize = 8_192;
 
 /// The limit on the results of a function for one frame, which no memory pool counts.
 const RESULT_BYTES_MAX: usize = 32 << 20;
+/// The limit for a frame of millions of rows. Any number fits.
+const RESULT_BYTES_PER_ROW: usize = 32;
 
 /// A filter tests only the rows that have passed so far if they are fewer than one in so many.
 const SPARSE_RATIO: usize = 32;
@@ -211,7 +213,7 @@ impl Call {
             let own = own.map(|argument| argument.slice(start, count).to_arrow());
             let part = self.function.call(own.collect::<Result<_>>()?, count)?;
             bytes += part.to_data().get_slice_memory_size()?;
-            if bytes > RESULT_BYTES_MAX {
+            if bytes > RESULT_BYTES_MAX.max(RESULT_BYTES_PER_ROW * rows) {
                 let reason = "the results of a function are too large for a block";
                 return Err(ArrowError::MemoryError(reason.into()));
             }

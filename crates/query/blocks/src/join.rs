@@ -20,6 +20,8 @@ use crate::{NONE, Result};
 
 /// The maximum number of pairs for one frame, unless the sides have more rows than that.
 const PAIRS_MAX: usize = 1 << 20;
+/// A large frame may have so many pairs for each left row.
+const PAIRS_PER_ROW: usize = 32;
 
 /// Which rows a join returns, in the order of the left side.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -137,7 +139,7 @@ impl LookupTable {
             return Ok(Pairs { left, right });
         };
         let count: usize = numbers.iter().map(|own| buckets.of(*own).len()).sum();
-        if count > PAIRS_MAX.max(numbers.len() + self.rows.rows()) {
+        if count > PAIRS_MAX.max(PAIRS_PER_ROW * numbers.len() + self.rows.rows()) {
             let reason = "a join has too many pairs for a block";
             return Err(ArrowError::MemoryError(reason.into()));
         }

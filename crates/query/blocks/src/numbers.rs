@@ -252,6 +252,20 @@ impl Numbers {
             @ offsets => offsets.partition_point(|own| self.unpacked(widened(*own)) < bound))
     }
 
+    /// The rows that have one of `wanted`. Both ascend, and may repeat.
+    pub(crate) fn rows_with(&self, wanted: &[i64]) -> Vec<u32> {
+        let mut rows = Vec::with_capacity(wanted.len());
+        let end = self.rows();
+        // The searches do not depend on each other, so their loads overlap.
+        let distinct = wanted.chunk_by(i64::eq).map(|equal| equal[0]);
+        let starts = Vec::from_iter(distinct.map(|value| (value, self.rows_below(value))));
+        for (value, start) in starts {
+            let own = (start..end).take_while(|row| self.value(*row) == value);
+            rows.extend(own.map(|row| row as u32));
+        }
+        rows
+    }
+
     /// Some consecutive rows, without a copy.
     #[must_use]
     pub fn slice(&self, start: usize, rows: usize) -> Self {

@@ -18,6 +18,11 @@ pub(crate) fn order_keys(keys: &[(Column, SortOptions)], rows: usize) -> Result<
     let mut all: Option<(Vec<u64>, u32)> = None;
     for (column, options) in keys {
         let (mut own, mut own_bits) = ordinals(column, *options)?;
+        let taken_bits = all.as_ref().map_or(0, |(_, bits)| *bits);
+        if taken_bits + own_bits >= u64::BITS && column.numbers().is_some() {
+            // Its bounds may be wide, or its instants whole seconds.
+            (own, own_bits) = ordinals(&column.packed()?, *options)?;
+        }
         let Some((numbers, bits)) = &mut all else {
             all = Some((own, own_bits));
             continue;
@@ -32,6 +37,16 @@ pub(crate) fn order_keys(keys: &[(Column, SortOptions)], rows: usize) -> Result<
         *bits += own_bits;
     }
     Ok(all.map_or_else(|| vec![0; rows], |(numbers, _)| numbers))
+}
+
+/// The position of the first of `keys` that grows from each row to the next. The rows' own order
+/// can stand for that key and all later ones.
+pub(crate) fn rising_key(keys: &[(Column, SortOptions)]) -> Option<usize> {
+    keys.iter().position(|(column, options)| {
+        let numbers = column.numbers().filter(|_| column.nulls.is_none());
+        !options.descending
+            && numbers.is_some_and(|own| !own.descents().has_true() && !own.changes().has_false())
+    })
 }
 
 /// Numbers that sort as `column` does, and the bits that they need.
@@ -183,13 +198,17 @@ impl Buckets {
         }
         let mut buckets = gather(&numbers, &set_rows(&disordered));
         buckets.dedup();
+        let mut pairs: Vec<u128> = Vec::new();
         for bucket in buckets {
             let places =
                 self.starts[bucket as usize] as usize..self.starts[bucket as usize + 1] as usize;
-            let rows = &mut self.rows[places.clone()];
-            rows.sort_unstable_by_key(|row| (keys[*row as usize], *row));
-            for (key, row) in sorted[places].iter_mut().zip(rows) {
-                *key = keys[*row as usize];
+            let (keys, rows) = (&mut sorted[places.clone()], &mut self.rows[places]);
+            let pair = |(key, row): (&u64, &u32)| u128::from(*key) << 64 | u128::from(*row);
+            pairs.clear();
+            pairs.extend(keys.iter().zip(&*rows).map(pair));
+            pairs.sort_unstable();
+            for ((key, row), pair) in keys.iter_mut().zip(rows).zip(&pairs) {
+                (*key, *row) = ((pair >> 64) as u64, *pair as u32);
             }
         }
         (numbers, sorted)

@@ -1,7 +1,9 @@
 //! `Plan`: a tree of operators, which computes the rows of some people from their frames.
 
+use std::ops::Range;
 use std::sync::Arc;
 
+use arrow::compute::SortOptions;
 use arrow::error::ArrowError;
 
 use crate::Result;
@@ -13,12 +15,14 @@ use crate::groups::Groups;
 use crate::join::{Join, JoinKind, SharedTable};
 use crate::people::{People, paired};
 use crate::simd::mask_where;
-use crate::window::Window;
+use crate::window::{Window, ordered};
 
 /// A join's right side reads only the people of its left side, if that has so many times fewer
 /// rows, and their `oneid`s have at most this range.
 const SPARSE_FACTOR: usize = 6;
 const RANGE_MAX: u64 = 1 << 20;
+/// With so many times fewer, each is searched for, and the other rows are not read.
+const SEARCHED_FACTOR: usize = 48;
 
 /// What a plan reads.
 #[derive(Debug, Clone, Copy)]
@@ -44,6 +48,10 @@ pub enum Plan {
     Group(Box<Self>, Grouping),
     /// Windows by person.
     Window(Box<Self>, Window),
+    /// Each person's rows in this order.
+    Sort(Box<Self>, Vec<(Expr, SortOptions)>),
+    /// The rows at these positions. All rows must have the same `oneid`.
+    Limit(Box<Self>, Range<usize>),
     /// A join with a second plan, which has these keys. They must imply the same person.
     Join(Box<Self>, Join, Box<Self>, Vec<Expr>),
     /// A join with the table at this position.
@@ -74,6 +82,12 @@ impl Plan {
             Self::Project(input, exprs) => Expr::project(exprs, &rows(input)?),
             Self::Group(input, grouping) => grouping.apply(&rows(input)?),
             Self::Window(input, window) => window.apply(&rows(input)?),
+            Self::Sort(input, order) => ordered(&rows(input)?, order),
+            Self::Limit(input, kept) => {
+                let all = rows(input)?;
+                let kept = kept.start..kept.end.min(all.rows());
+                Ok(all.selected(kept.map(|row| row as u32).collect()))
+            }
             Self::Join(left, join, right, keys) => {
                 let left = rows(left)?;
                 if let Some(both) = right.joined_by_person(join, &left)? {
@@ -85,7 +99,28 @@ impl Plan {
             Self::Lookup(left, join, table) => {
                 join.with_table(&rows(left)?, &inputs.tables[*table])
             }
-            Self::Union(plans) => united(plans.iter().map(rows).collect::<Result<_>>()?),
+            Self::Union(plans) => {
+                let mut read = Vec::from_iter(plans.iter().filter(|own| own.reads_rows(inputs)));
+                read.extend(plans.first().filter(|_| read.is_empty()));
+                united(read.into_iter().map(rows).collect::<Result<_>>()?)
+            }
+        }
+    }
+
+    /// Whether a scan from which its rows come has any.
+    fn reads_rows(&self, inputs: Inputs<'_>) -> bool {
+        match self {
+            Self::Scan(position) => inputs.frames[*position].rows() > 0,
+            Self::People(_) => true,
+            Self::Filter(input, _)
+            | Self::Project(input, _)
+            | Self::Group(input, _)
+            | Self::Window(input, _)
+            | Self::Sort(input, _)
+            | Self::Limit(input, _)
+            | Self::Join(input, ..)
+            | Self::Lookup(input, ..) => input.reads_rows(inputs),
+            Self::Union(plans) => plans.iter().any(|own| own.reads_rows(inputs)),
         }
     }
 
@@ -134,7 +169,11 @@ impl Plan {
 
 /// The rows of `frame` whose people are also in `among`, or all of them if that saves little.
 fn of_people(frame: &Frame, among: Option<&Frame>) -> Result<Frame> {
-    let (min, max) = frame.people()?.bounds();
+    let people = frame.people()?;
+    if let Some(among) = among.filter(|own| own.rows() * SEARCHED_FACTOR < frame.rows()) {
+        return Ok(frame.selected(people.rows_with(&among.people()?.values())));
+    }
+    let (min, max) = people.bounds();
     let range = max.abs_diff(min);
     let is_sparse = |own: &&Frame| own.rows() * SPARSE_FACTOR < frame.rows() && range < RANGE_MAX;
     let Some(among) = among.filter(is_sparse) else {
@@ -146,7 +185,7 @@ fn of_people(frame: &Frame, among: Option<&Frame>) -> Result<Frame> {
             *own = true;
         }
     }
-    let wanted = frame.people()?.looked_up(&is_wanted, min);
+    let wanted = people.looked_up(&is_wanted, min);
     Ok(frame.filtered(&mask_where(&wanted, |is_wanted| is_wanted)))
 }
 

@@ -8,7 +8,7 @@ use crate::bits::{gather, gather_bits};
 use crate::simd::{Lane, deposited_bits, filtered_bits, set_rows};
 
 /// With fewer rows than one in so many, reading each costs less than a pass over all.
-const DENSE_RATIO: usize = 32;
+const DENSE_RATIO: usize = 12;
 
 /// Rows in any order, or those of a mask.
 #[derive(Debug)]

@@ -4,7 +4,7 @@
 //! these are plain loops over 64 rows at a time.
 
 use arrow::buffer::{BooleanBuffer, Buffer};
-use fearless_simd::{Level, dispatch, prelude::*, u8x64};
+use fearless_simd::{Level, dispatch, i64x4, prelude::*, u8x16, u8x64, u16x8, u32x8};
 
 /// `compute` of each value.
 #[inline]
@@ -157,13 +157,18 @@ pub(crate) trait Lane: Copy + Default {
     fn filtered(values: &[Self], mask: &BooleanBuffer, count: usize) -> Vec<Self>;
 }
 
+/// Only AVX-512 compresses a whole vector. The others shuffle a `$short` one by a table.
 macro_rules! lane {
-    ($type:ty, $vector:ident) => {
+    ($type:ty, $vector:ident, $short:ident) => {
         impl Lane for $type {
             fn filtered(values: &[Self], mask: &BooleanBuffer, count: usize) -> Vec<Self> {
                 #[inline(always)]
                 fn run<S: Simd>(simd: S, all: &[$type], mask: &BooleanBuffer, kept: &mut [$type]) {
-                    compress::<S, S::$vector>(simd, all, mask, kept);
+                    if S::u8s::LEN == 64 {
+                        compress::<S, S::$vector>(simd, all, mask, kept);
+                    } else {
+                        compress::<S, $short<S>>(simd, all, mask, kept);
+                    }
                 }
                 let mut kept = vec![0; count + 64];
                 dispatch!(Level::new(), simd => run(simd, values, mask, &mut kept));
@@ -174,10 +179,10 @@ macro_rules! lane {
     };
 }
 
-lane!(u8, u8s);
-lane!(u16, u16s);
-lane!(u32, u32s);
-lane!(i64, i64s);
+lane!(u8, u8s, u8x16);
+lane!(u16, u16s, u16x8);
+lane!(u32, u32s, u32x8);
+lane!(i64, i64s, i64x4);
 
 /// `kept` has room for one more vector, because each is written whole.
 #[inline(always)]

@@ -36,6 +36,18 @@ fn random_keys(random: &mut StdRng, rows: usize) -> [Integers; 3] {
 }
 
 #[test]
+fn the_rows_of_a_few_people_are_found_by_search() {
+    let people = Numbers::new(vec![3, 3, 5, 8, 8, 8, 700]);
+    for people in [people.packed(), people] {
+        assert_eq!(
+            people.rows_with(&[1, 3, 3, 4, 8, 700, 701]),
+            [0, 1, 3, 4, 5, 6]
+        );
+        assert!(people.rows_with(&[]).is_empty());
+    }
+}
+
+#[test]
 fn packed_numbers_keep_their_values_at_the_limits_of_each_width() {
     let second = 1_000_000;
     let words = i64::from(u32::MAX);

@@ -2,6 +2,9 @@
 //!
 //! Rows keep their order. Only their positions are sorted, and rows with equal keys stay in turn.
 
+use std::sync::Arc;
+
+use arrow::array::Float64Array;
 use arrow::buffer::NullBuffer;
 use arrow::compute::SortOptions;
 use arrow::datatypes::DataType;
@@ -14,7 +17,7 @@ use crate::expr::Expr;
 use crate::frame::{Frame, LazyColumn};
 use crate::groups::Groups;
 use crate::numbers::Numbers;
-use crate::order::{Buckets, order_keys};
+use crate::order::{Buckets, order_keys, rising_key};
 use crate::simd::{mask_neighbours, mask_where, zipped};
 use crate::{NONE, Result};
 
@@ -60,6 +63,12 @@ pub enum WindowFunction {
     Rank,
     /// The number of different keys up to the row, as `UInt64`.
     DenseRank,
+    /// `ntile`: the row's number among this positive number of parts of its partition, as `UInt64`.
+    Tile(u32),
+    /// `percent_rank`: the share of the partition's other rows that precede the frame.
+    ShareBefore,
+    /// `cume_dist`: the share of the partition's rows that are in the frame.
+    ShareWithin,
     /// The value of the frame's first row, or the second expression if it has none.
     First(Expr, Option<Expr>),
     /// The value of the frame's last row.
@@ -114,28 +123,48 @@ impl Window {
             }
             let sorted = match &mut sorted {
                 Some(sorted) => sorted,
-                unsorted => unsorted.insert(self.sorted(frame, &groups)?),
+                unsorted => unsorted.insert(Sorted::new(evaluated(&self.order, frame)?, &groups)?),
             };
             columns.push(LazyColumn::new(sorted.column(call, frame)?));
         }
         Ok(frame.with_columns(columns))
     }
+}
 
-    fn sorted(&self, frame: &Frame, groups: &Groups) -> Result<Sorted> {
-        let keys = self.order.iter();
-        let keys = keys.map(|(key, options)| Ok((key.evaluate(frame)?, *options)));
-        let keys = order_keys(&keys.collect::<Result<Vec<_>>>()?, frame.rows())?;
+/// The rows of `frame`, with those of each person in this `order`.
+pub(crate) fn ordered(frame: &Frame, order: &[(Expr, SortOptions)]) -> Result<Frame> {
+    let keys = evaluated(order, frame)?;
+    if rising_key(&keys) == Some(0) {
+        return Ok(frame.clone());
+    }
+    let sorted = Sorted::new(keys, &Groups::by_person(frame.people()?))?;
+    Ok(frame.selected(sorted.buckets.rows))
+}
+
+fn evaluated(order: &[(Expr, SortOptions)], frame: &Frame) -> Result<Vec<(Column, SortOptions)>> {
+    let keys = order.iter();
+    keys.map(|(key, options)| Ok((key.evaluate(frame)?, *options)))
+        .collect()
+}
+
+impl Sorted {
+    fn new(mut keys: Vec<(Column, SortOptions)>, groups: &Groups) -> Result<Self> {
+        let rows = groups.of_row.len();
+        let rising = rising_key(&keys);
+        keys.truncate(rising.unwrap_or(keys.len()));
         let mut buckets = Buckets::new(&groups.of_row, groups.firsts.len());
-        let (partitions, keys) = buckets.sort_by(&groups.of_row, &keys);
-        Ok(Sorted {
+        let (partitions, mut keys) = buckets.sort_by(&groups.of_row, &order_keys(&keys, rows)?);
+        if rising.is_some() {
+            // No two rows are peers.
+            keys = Vec::from_iter(0..rows as u64);
+        }
+        Ok(Self {
             buckets,
             partitions,
             keys,
         })
     }
-}
 
-impl Sorted {
     /// The rows with equal keys in each partition, by position.
     fn peers(&self) -> Groups {
         let partitions = mask_neighbours(&self.partitions, |a, b| a != b);
@@ -166,6 +195,25 @@ impl Sorted {
                 }
             }
         }
+    }
+
+    /// For each position, the number of rows of its partition that precede [`Self::positions`].
+    fn before(&self, bound: Bound, is_end: bool) -> Vec<u32> {
+        let firsts = self.positions(Bound::Partition, false);
+        zipped(&self.positions(bound, is_end), &firsts, u32::wrapping_sub)
+    }
+
+    /// For each position, the number of rows in its partition.
+    fn sizes(&self) -> Vec<u32> {
+        self.before(Bound::Partition, true)
+    }
+
+    /// For each row, the count of its position as a share of all but `omitted` rows of its
+    /// partition.
+    fn shares(&self, counts: &[u32], omitted: u32) -> Column {
+        let share = |count, rows: u32| f64::from(count) / f64::from((rows - omitted).max(1));
+        let shares = Float64Array::from(self.by_row(&zipped(counts, &self.sizes(), share)));
+        Column::new(DataType::Float64, Values::Other(Arc::new(shares)), None)
     }
 
     /// For each row, `compute` of the first position of its frame and of the one after it.
@@ -222,6 +270,13 @@ impl Sorted {
                 let peers = self.peers().of_row;
                 rank(&peers, &gather(&peers, &partitions()))
             }
+            WindowFunction::Tile(tiles) => {
+                let before = self.before(Bound::Rows(0), false);
+                let tile = |before, rows| tile_of(before, rows, *tiles);
+                unsigned(self.by_row(&zipped(&before, &self.sizes(), tile)))
+            }
+            WindowFunction::ShareBefore => self.shares(&self.before(call.start, false), 1),
+            WindowFunction::ShareWithin => self.shares(&self.before(call.end, true), 0),
             WindowFunction::First(value, default) => {
                 let mut found = self.frame_rows(call, rows, false);
                 let mut values = value.evaluate(frame)?;
@@ -293,6 +348,16 @@ impl Sorted {
             }
         }
         best
+    }
+}
+
+/// The tile, from 1, of the row that follows `before` of `rows` rows. The first `rows % tiles`
+/// tiles have one more row.
+fn tile_of(before: u32, rows: u32, tiles: u32) -> u32 {
+    let (size, larger) = (rows / tiles, rows % tiles);
+    match before.checked_sub(larger * (size + 1)) {
+        None => before / (size + 1) + 1,
+        Some(later) => larger + later / size + 1,
     }
 }
 

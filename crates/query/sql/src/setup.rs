@@ -10,6 +10,7 @@ use crate::global::{GroupStore, PlanCache};
 use crate::person_rows::PLAN_READERS;
 use crate::run::{BlockReader, ColumnCache};
 use crate::runtime::{Extension, SqlRuntime, SqlRuntimeOptions};
+use crate::tag_run::RecentOutlines;
 
 impl SqlRuntime {
     /// A runtime for batch work that reads runs from `store`.
@@ -27,6 +28,7 @@ impl SqlRuntime {
         let runtime = Self::bare(options, reader)?
             .with_extension(PLAN_READERS)
             .with_extension(PlanCache::default())
+            .with_extension(RecentOutlines::default())
             .with_extension(GroupStore::new(options.memory_bytes));
         Ok(runtime.with_caches())
     }

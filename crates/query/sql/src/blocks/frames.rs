@@ -7,7 +7,8 @@ use futures::TryStreamExt;
 use futures::stream::BoxStream;
 use tagma_blocks::{Block, Frame, next_frames};
 
-/// The rows of a frame, unless one person has more. Its columns stay in the processor's cache.
+/// The usual rows of a frame, unless one person has more. Its columns stay in the processor's
+/// cache.
 pub(crate) const FRAME_ROWS: usize = 1 << 15;
 
 /// After this time, other tasks get a turn and the query can be cancelled.
@@ -38,7 +39,7 @@ impl Frames {
         Self {
             streams,
             blocks,
-            rows: rows.min(FRAME_ROWS),
+            rows,
             turn: Instant::now(),
         }
     }

@@ -30,7 +30,7 @@ pub(super) struct KeptBlock {
     pub(super) oneids: Range<i64>,
     pub(super) index: LogIndex,
     pub(super) people: Numbers,
-    pub(super) columns: BTreeMap<String, Column>,
+    pub(super) columns: Arc<BTreeMap<String, Column>>,
     /// Its clones share them. They go when its rows or their codes change.
     pub(super) newest: Arc<Mutex<NewestRows>>,
 }
@@ -170,7 +170,7 @@ impl KeptTable {
         if !self.covers(block.index) || overlapping.iter().any(|own| own.index > block.index) {
             return;
         }
-        for (name, column) in &mut block.columns {
+        for (name, column) in Arc::make_mut(&mut block.columns) {
             self.share_dictionary(name, column);
         }
         // A column that was read again may have other codes.
@@ -179,8 +179,9 @@ impl KeptTable {
             // The dictionaries of its columns may have grown just now.
             let other = self.blocks.remove(&other.oneids.start).unwrap_or(other);
             if other.oneids == block.oneids && other.index == block.index {
-                for (name, column) in other.columns {
-                    block.columns.entry(name).or_insert(column);
+                let columns = Arc::make_mut(&mut block.columns);
+                for (name, column) in Arc::unwrap_or_clone(other.columns) {
+                    columns.entry(name).or_insert(column);
                 }
             }
         }
@@ -213,7 +214,8 @@ impl KeptTable {
         };
         *column = column.recoded(&extended);
         for block in self.blocks.values_mut() {
-            if let Some(Values::Texts(_, own)) = block.columns.get_mut(name).map(|c| &mut c.values)
+            let column = Arc::make_mut(&mut block.columns).get_mut(name);
+            if let Some(Values::Texts(_, own)) = column.map(|own| &mut own.values)
                 && Arc::ptr_eq(own, &shared)
             {
                 *own = Arc::clone(&extended);
@@ -225,7 +227,7 @@ impl KeptTable {
     pub(super) fn remove_column(&mut self, name: &str) {
         self.dictionaries.remove(name);
         for block in self.blocks.values_mut() {
-            block.columns.remove(name);
+            Arc::make_mut(&mut block.columns).remove(name);
             block.newest().remove_column(name);
         }
         self.count_bytes();

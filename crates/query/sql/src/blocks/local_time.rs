@@ -36,22 +36,38 @@ pub(crate) struct ShiftedTime {
 
 #[derive(Debug)]
 struct Offsets {
-    zone: ZoneOffsets,
-    /// The arguments and the result of the last [`Self::fixed`]. A block's frames share its bounds.
+    zone: Zone,
+    /// It is made at its first use, because many expressions never get a row.
+    cache: Option<ZoneOffsets>,
+    /// The bounds and the result of the last search. A block's frames share its bounds.
     last: Option<([i64; 2], Option<i64>)>,
 }
 
 impl Offsets {
     fn new(zone: Zone) -> Self {
-        let zone = ZoneOffsets::new(zone);
-        Self { zone, last: None }
+        Self {
+            zone,
+            cache: None,
+            last: None,
+        }
+    }
+
+    fn cache(&mut self) -> &mut ZoneOffsets {
+        self.cache
+            .get_or_insert_with(|| ZoneOffsets::new(self.zone))
     }
 
     /// The zone's offset, if it is the same from `min` to `max`.
     fn fixed(&mut self, min: i64, max: i64) -> Option<i64> {
-        self.last.take_if(|(bounds, _)| *bounds != [min, max]);
-        let search = || ([min, max], fixed_offset(&mut self.zone, min, max));
-        self.last.get_or_insert_with(search).1
+        match self.last {
+            Some(([first, last], Some(offset))) if first <= min && max <= last => Some(offset),
+            Some((bounds, None)) if bounds == [min, max] => None,
+            _ => {
+                let offset = fixed_offset(self.cache(), min, max);
+                self.last = Some(([min, max], offset));
+                offset
+            }
+        }
     }
 }
 
@@ -73,8 +89,9 @@ impl LocalTime {
         let mut local = instants.clone();
         if offset.is_none() {
             let mut values = instants.values().to_vec();
+            let cache = offsets.cache();
             for value in &mut values {
-                *value = offsets.zone.utc_to_local(*value)?;
+                *value = cache.utc_to_local(*value)?;
             }
             local = Numbers::new(values);
         }

@@ -66,7 +66,7 @@ impl NewestRows {
         for (name, whole) in names.iter().zip(&all.columns) {
             let known = copy.columns.get(name).cloned();
             let is_new = known.is_none();
-            let mut column = known.map_or_else(|| whole.take(&copy.rows), Ok)?;
+            let mut column = known.map_or_else(|| copied(whole, &copy.rows), Ok)?;
             // A shared dictionary may have grown since.
             if let (Values::Texts(_, own), Values::Texts(_, newest)) =
                 (&mut column.values, &whole.values)
@@ -109,6 +109,16 @@ impl NewestRows {
         });
         copies.sum()
     }
+}
+
+/// The values at `rows`. Numbers get their own bounds, so that a function of the day is computed
+/// for few days. Text keeps its dictionary.
+fn copied(whole: &Column, rows: &[u32]) -> Result<Column> {
+    let column = whole.take(rows)?;
+    if column.numbers().is_none() {
+        return Ok(column);
+    }
+    Ok(column.packed()?)
 }
 
 /// The latest time from which on too many of `times` remain for a copy.

@@ -6,7 +6,6 @@
 //! | Lacks a column | Reads that column. The order of rows is total, so it fits the others |
 //! | Has changed people | Reads only their rows, and replaces those |
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -207,7 +206,7 @@ impl BlockScan {
             oneids: start..end,
             index: self.read.at.index,
             people: block.people,
-            columns: names.into_iter().zip(block.columns).collect(),
+            columns: Arc::new(names.into_iter().zip(block.columns).collect()),
             newest: Arc::default(),
         })
     }
@@ -216,15 +215,18 @@ impl BlockScan {
     async fn completed(&mut self, mut kept: KeptBlock, changed: Vec<i64>) -> Result<(Block, i64)> {
         let index = self.read.at.index;
         let end = kept.oneids.end;
+        let block = kept.block(&self.read.names);
+        if changed.is_empty()
+            && let Some(block) = block
+        {
+            return Ok((self.narrowed(&kept, block)?, end));
+        }
         let names = self.read.names.clone();
-        if let Some(block) = kept.block(&names) {
-            if changed.is_empty() {
-                return Ok((self.narrowed(&kept, block)?, end));
-            }
-            if kept.index > index || !self.should_rewrite(&kept, &changed) {
-                let block = self.narrowed(&kept, block)?;
-                return Ok((self.replaced(&kept, block, &names, &changed).await?, end));
-            }
+        if let Some(block) = block
+            && (kept.index > index || !self.should_rewrite(&kept, &changed))
+        {
+            let block = self.narrowed(&kept, block)?;
+            return Ok((self.replaced(&kept, block, &names, &changed).await?, end));
         }
         let mut missing = names;
         missing.retain(|name| !kept.columns.contains_key(name));
@@ -244,7 +246,7 @@ impl BlockScan {
                 .packed()?;
             kept.index = index;
             kept.people = block.people;
-            kept.columns = BTreeMap::from_iter(names.into_iter().zip(block.columns));
+            kept.columns = Arc::new(names.into_iter().zip(block.columns).collect());
         }
         if !missing.is_empty() {
             let cursor = self.cursor(whole(&missing, None), kept.oneids.clone());
@@ -253,7 +255,7 @@ impl BlockScan {
                 tracing::error!(table = %self.read.at.schema.name, "a kept block is outdated");
                 return self.rebuilt(kept.oneids).await;
             }
-            kept.columns.extend(missing.into_iter().zip(block.columns));
+            Arc::make_mut(&mut kept.columns).extend(missing.into_iter().zip(block.columns));
         }
         self.kept(kept)
     }

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
-use datafusion::common::{DataFusionError, Result, TableReference};
+use datafusion::common::{DataFusionError, Result};
 use datafusion::datasource::{provider_as_source, source_as_provider};
 use datafusion::logical_expr::{Expr, LogicalPlan, LogicalTableSource, TableScan, TableSource};
 use datafusion::prelude::SessionContext;
-use futures::FutureExt;
 
 use crate::session::{SessionFunctions, SessionSpec, Stop};
 use crate::tables::{PeopleTable, ShardTable};
@@ -20,15 +19,15 @@ const FIELD_BYTES: usize = 128;
 /// The tables and the functions of a session, or placeholders for them.
 pub(crate) struct Binding<'s> {
     /// `None`: a table has only its columns.
-    context: Option<&'s SessionContext>,
+    spec: Option<&'s SessionSpec>,
     functions: SessionFunctions,
 }
 
 impl<'s> Binding<'s> {
     /// Those of `context`, a session of `spec` that runs until `stop`.
-    pub(crate) fn new(context: &'s SessionContext, spec: &SessionSpec, stop: &Stop) -> Self {
+    pub(crate) fn new(context: &SessionContext, spec: &'s SessionSpec, stop: &Stop) -> Self {
         Self {
-            context: Some(context),
+            spec: Some(spec),
             functions: SessionFunctions::new(context, spec.zone, stop),
         }
     }
@@ -36,7 +35,7 @@ impl<'s> Binding<'s> {
     /// Placeholders, which refer to nothing of the session.
     pub(super) fn detached(&self) -> Self {
         Self {
-            context: None,
+            spec: None,
             functions: self.functions.detached(),
         }
     }
@@ -83,12 +82,10 @@ impl<'s> Binding<'s> {
 
     /// Fails if the session's table is not the one that `scan` was planned for.
     fn source(&self, scan: &TableScan) -> Result<Arc<dyn TableSource>> {
-        let Some(context) = self.context else {
+        let Some(spec) = self.spec else {
             return Ok(Arc::new(LogicalTableSource::new(scan.source.schema())));
         };
-        let name = TableReference::bare(scan.table_name.table());
-        let table = context.table_provider(name).now_or_never();
-        match table.transpose()? {
+        match spec.table(scan.table_name.table()) {
             Some(table) if table.schema() == scan.source.schema() => Ok(provider_as_source(table)),
             _ => Err(DataFusionError::Plan("the table has other columns".into())),
         }

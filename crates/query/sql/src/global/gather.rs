@@ -15,6 +15,7 @@ use futures::stream::BoxStream;
 
 use super::exchange::Topology;
 use crate::errors::GatherError;
+use crate::lowering::ShardStreams;
 
 /// Which rows are wanted.
 #[derive(Debug, Clone, PartialEq)]
@@ -65,6 +66,11 @@ pub trait Gather: fmt::Debug + Send + Sync {
     /// same bytes for an answer.
     fn rows(&self, part: PartRef) -> GatheredRows;
 
+    /// The same rows in the same order, as streams that can be read together.
+    fn rows_by_shard(&self, part: PartRef) -> Vec<GatheredRows> {
+        vec![self.rows(part)]
+    }
+
     /// The rows of a part that is a tag's whole query, which each shard orders by OneID. `None` if
     /// a worker may not know such parts.
     fn tag_rows(&self, _part: PartRef) -> Option<GatheredRows> {
@@ -102,6 +108,14 @@ impl PartitionStream for PartTable {
             None => futures::stream::empty().boxed(),
         };
         with_schema(rows, Arc::clone(&self.schema))
+    }
+}
+
+impl ShardStreams for PartTable {
+    fn by_shard(&self) -> Vec<SendableRecordBatchStream> {
+        let gather = self.gather.iter();
+        let shards = gather.flat_map(|gather| gather.rows_by_shard(self.part.clone()));
+        Vec::from_iter(shards.map(|rows| with_schema(rows, Arc::clone(&self.schema))))
     }
 }
 

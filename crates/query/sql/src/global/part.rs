@@ -125,7 +125,7 @@ fn cached_part(
     session: &SessionSpec,
     stop: &Stop,
 ) -> Option<FoundPart> {
-    let context = running_session(runtime, session, stop).ok()?;
+    let context = running_session(runtime, session, stop);
     let plan = shared.part(part, &Binding::new(&context, session, stop))?;
     Some(FoundPart {
         context,

@@ -165,31 +165,9 @@ pub(super) async fn physical_for(
     consumer: Consumer,
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
     limit_batch_size(context, plan.schema().fields().len());
-    let mut state = context.state();
+    let state = context.state();
     let plan = with_blocks(stopping(plan, stop)?, &state, stop, consumer)?;
-    let mut planned = physical_plan(&plan, &state).await;
-    // DataFusion moves a sort into the operands of a UNION, and then rejects its own plan if two
-    // keys are equal in one of them, as in `SELECT a.id, b.id … ON a.id = b.id`.
-    if planned
-        .as_ref()
-        .is_err_and(|error| error.to_string().contains("SanityCheckPlan"))
-    {
-        state.config_mut().options_mut().optimizer.repartition_sorts = false;
-        planned = physical_plan(&plan, &state).await;
-    }
-    // This rule only saves work, and can confuse the columns of a join with a filter.
-    const PUSHDOWN: &str = "ProjectionPushdown";
-    if planned
-        .as_ref()
-        .is_err_and(|error| error.to_string().contains(PUSHDOWN))
-    {
-        let mut rules = state.physical_optimizers().to_vec();
-        rules.retain(|rule| rule.name() != PUSHDOWN);
-        let builder = SessionStateBuilder::new_from_existing(state);
-        state = builder.with_physical_optimizer_rules(rules).build();
-        planned = physical_plan(&plan, &state).await;
-    }
-    bounded(planned?, stop)
+    bounded(physical_plan(&plan, &state).await?, stop)
 }
 
 /// Shortens the batches of a result with many columns. Several batches per shard are in transit,

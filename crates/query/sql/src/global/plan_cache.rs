@@ -254,7 +254,7 @@ pub(super) async fn shared_plan(
 /// A session, and the plan of a question over its tables.
 pub(super) struct SessionPlan {
     pub(super) context: SessionContext,
-    /// If so, the session has no functions: it can neither plan SQL nor decode plans.
+    /// If so, the session has no functions and no tables: it can neither plan SQL nor decode plans.
     pub(super) is_cached: bool,
     pub(super) query: Result<PlannedQuery, Error>,
 }
@@ -277,7 +277,7 @@ pub(super) async fn plan_in_session(
             Slot::Planned(shared) if shared.is_for_another_instant(question) => {}
             Slot::Planned(shared) => {
                 drop(slot);
-                let context = running_session(runtime, spec, stop).map_err(Error::planning)?;
+                let context = running_session(runtime, spec, stop);
                 let query = bound_query(&shared.query, &Binding::new(&context, spec, stop));
                 if let Ok(query) = query {
                     return Ok(SessionPlan {

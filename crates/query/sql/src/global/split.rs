@@ -5,15 +5,10 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::{Field, Schema};
-use datafusion::catalog::TableProvider;
-use datafusion::catalog::streaming::StreamingTable;
 use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::datasource::provider_as_source;
-use datafusion::logical_expr::{
-    Expr, LogicalPlan, LogicalPlanBuilder, Sort, Subquery, TableSource, Union,
-};
-use datafusion::physical_plan::streaming::PartitionStream;
+use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, Sort, Subquery, Union};
 
 use super::combined::FIRST_COMBINED_QUERY;
 use super::gather::{ChildRows, Gather, PartRef, PartTable};
@@ -23,6 +18,7 @@ use super::ranked::ranked;
 use super::two_phase::{TwoSteps, renamed};
 use crate::analyse::{Rows, rows_of};
 use crate::arrow_types::ONEID;
+use crate::lowering::GatheredTable;
 use crate::owners::{Owned, owners_of, reads_parent_key};
 use crate::tables::PEOPLE;
 
@@ -135,9 +131,7 @@ impl Splitter {
         };
         let table_name = name.table();
         self.parts.push(Part { plan, name });
-        let table =
-            StreamingTable::try_new(schema, vec![Arc::new(rows) as Arc<dyn PartitionStream>]);
-        let source = source(Arc::new(table?));
+        let source = provider_as_source(Arc::new(GatheredTable(Arc::new(rows))));
         LogicalPlanBuilder::scan(table_name, source, None)?.build()
     }
 }
@@ -179,10 +173,6 @@ pub(super) fn whole_tag(
     };
     splitter.table(LogicalPlan::Sort(sort), true)?;
     Ok(splitter.parts.pop())
-}
-
-fn source(table: Arc<dyn TableProvider>) -> Arc<dyn TableSource> {
-    provider_as_source(table)
 }
 
 /// What is known of the rows of `plan`, if those over everybody are those over each shard taken

@@ -10,7 +10,7 @@ use arrow::datatypes::SchemaRef;
 use datafusion::common::stats::Precision;
 use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result, Statistics};
-use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use datafusion::execution::memory_pool::{MemoryConsumer, MemoryLimit, MemoryReservation};
 use datafusion::execution::{SendableRecordBatchStream, SessionState, TaskContext};
 use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, TableScan, lit};
 use datafusion::physical_expr::expressions::Column;
@@ -24,6 +24,7 @@ use datafusion::physical_plan::{
 use futures::{FutureExt, TryStreamExt, stream};
 use tagma_blocks::{Block, Frame, Inputs, LookupTable, SharedTable, Totals};
 
+use super::planner::physical_plan;
 use super::program::{Program, Scan};
 use crate::arrow_types::ONEID;
 use crate::blocks::{Frames, table_blocks};
@@ -33,8 +34,11 @@ use crate::session::{Stop, bounded};
 /// The values of a frame's widest operator, at most.
 const FRAME_VALUES_MAX: usize = 1 << 22;
 
-/// The rows of a frame, at most, in batches of the session.
-const FRAME_BATCHES_MAX: usize = 4;
+/// A frame has one batch of the session for each `MEMORY_PER_BATCH` of the pool, within the limits
+/// below. Large frames are faster, because each passes through every operator.
+const MEMORY_PER_BATCH: usize = 64 << 20;
+const FRAME_BATCHES_MIN: usize = 4;
+const FRAME_BATCHES_MAX: usize = 16;
 
 /// The memory for a value of that operator, including its copies in the others.
 const VALUE_BYTES: usize = 16;
@@ -126,8 +130,14 @@ impl Running {
         let sources = program.scans.iter().map(|scan| match scan {
             Scan::Table(read) => table_blocks(*read.clone(), context),
             Scan::People(people) => people.clone().blocks(),
+            Scan::Gathered(table) => table.blocks(context),
         });
-        let rows = FRAME_BATCHES_MAX * context.session_config().batch_size();
+        let batches = match context.memory_pool().memory_limit() {
+            MemoryLimit::Finite(bytes) => bytes / MEMORY_PER_BATCH,
+            MemoryLimit::Infinite | MemoryLimit::Unknown => FRAME_BATCHES_MIN,
+        };
+        let batches = batches.clamp(FRAME_BATCHES_MIN, FRAME_BATCHES_MAX);
+        let rows = batches * context.session_config().batch_size();
         let rows = rows.min(FRAME_VALUES_MAX.div_ceil(program.width));
         Ok(Self {
             frames: Frames::new(sources.collect::<Result<_>>()?, rows),
@@ -258,12 +268,8 @@ async fn fallback(
     if !query.order.is_empty() {
         plan = plan.sort(keys)?;
     }
-    let state = &query.state;
     let plan = plan.build()?;
-    let plan = state
-        .query_planner()
-        .create_physical_plan(&plan, state)
-        .await?;
+    let plan = physical_plan(&plan, &query.state).await?;
     execute_stream(bounded(plan, &query.stop)?, Arc::clone(context))
 }
 
@@ -344,7 +350,7 @@ impl ExecutionPlan for BlockExec {
     ) -> Result<Arc<Statistics>> {
         let rows = self.query.program.scans.iter().map(|scan| match scan {
             Scan::Table(read) => read.at.row_count() as usize,
-            Scan::People(..) => 0,
+            Scan::People(_) | Scan::Gathered(_) => 0,
         });
         let mut statistics = Statistics::new_unknown(&self.schema());
         statistics.num_rows = Precision::Inexact(rows.sum());

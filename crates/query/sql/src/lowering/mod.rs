@@ -10,6 +10,7 @@ mod aggregates;
 mod calendar;
 mod exec;
 mod exprs;
+mod gathered;
 mod joins;
 mod planner;
 mod program;
@@ -18,4 +19,5 @@ mod tests;
 mod windows;
 
 pub(crate) use self::exprs::is_key_type;
+pub(crate) use self::gathered::{GatheredTable, ShardStreams};
 pub(crate) use self::planner::{Consumer, physical_plan, with_blocks};

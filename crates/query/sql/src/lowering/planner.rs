@@ -1,5 +1,6 @@
 //! Replaces the subtrees of a logical plan that run on blocks, and makes the physical plan.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -12,7 +13,7 @@ use datafusion::catalog::Session;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchemaRef, Result};
 use datafusion::datasource::source_as_provider;
-use datafusion::execution::SessionState;
+use datafusion::execution::{SessionState, SessionStateBuilder};
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
 use datafusion::logical_expr::{
     Aggregate, Expr, ExprSchemable, Extension, LogicalPlan, UserDefinedLogicalNode,
@@ -24,6 +25,7 @@ use tagma_blocks::Totals;
 use tagma_core::schema::TableKind;
 
 use super::exec::{BlockExec, BlockQuery};
+use super::gathered::is_gathered;
 use super::program::Lowering;
 use crate::owners::{owners_of, unaliased};
 use crate::session::Stop;
@@ -69,6 +71,38 @@ pub(crate) async fn physical_plan(
     plan: &LogicalPlan,
     state: &SessionState,
 ) -> Result<Arc<dyn ExecutionPlan>> {
+    let mut state = Cow::Borrowed(state);
+    let mut planned = planned_once(plan, &state).await;
+    // DataFusion moves a sort into the operands of a UNION, and then rejects its own plan if two
+    // keys are equal in one of them, as in `SELECT a.id, b.id … ON a.id = b.id`.
+    if planned
+        .as_ref()
+        .is_err_and(|error| error.to_string().contains("SanityCheckPlan"))
+    {
+        state
+            .to_mut()
+            .config_mut()
+            .options_mut()
+            .optimizer
+            .repartition_sorts = false;
+        planned = planned_once(plan, &state).await;
+    }
+    // This rule only saves work, and can confuse the columns of a join with a filter.
+    const PUSHDOWN: &str = "ProjectionPushdown";
+    if planned
+        .as_ref()
+        .is_err_and(|error| error.to_string().contains(PUSHDOWN))
+    {
+        let mut rules = state.physical_optimizers().to_vec();
+        rules.retain(|rule| rule.name() != PUSHDOWN);
+        let builder = SessionStateBuilder::new_from_existing(state.into_owned());
+        state = Cow::Owned(builder.with_physical_optimizer_rules(rules).build());
+        planned = planned_once(plan, &state).await;
+    }
+    planned
+}
+
+async fn planned_once(plan: &LogicalPlan, state: &SessionState) -> Result<Arc<dyn ExecutionPlan>> {
     let exec_of = |node: &LogicalPlan| match node {
         LogicalPlan::Extension(extension) => block_exec(extension.node.as_ref()),
         _ => None,
@@ -127,6 +161,7 @@ fn lowered(
     let mut order = Vec::new();
     let mut totals = None;
     let rows = match (owners_of(plan), plan) {
+        _ if is_gathered(plan) => lowering.rows(plan, true)?.plan,
         (Some(owners), _) if owners.people => {
             let lowered = lowering.rows(plan, needs_order)?;
             let ascending = SortOptions::new(false, false);

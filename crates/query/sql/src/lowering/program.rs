@@ -9,12 +9,15 @@ use datafusion::datasource::source_as_provider;
 use datafusion::execution::SessionState;
 use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
 use datafusion::logical_expr::utils::split_conjunction;
-use datafusion::logical_expr::{Aggregate, Expr, LogicalPlan, Projection, TableScan, Window};
+use datafusion::logical_expr::{
+    Aggregate, Expr, FetchType, Limit, LogicalPlan, Projection, SkipType, Sort, TableScan, Window,
+};
 use tagma_blocks::{self as blocks, Function, Grouping, Kernel, Plan};
 use tagma_core::time::Zone;
 
 use super::aggregates::{LoweredCall, lower_call, mean_of, order_keys};
 use super::exprs::Exprs;
+use super::gathered::{GatheredTable, is_gathered};
 use super::joins::without_unread_lookup;
 use super::windows::lower_window_call;
 use crate::arrow_types::ONEID;
@@ -36,6 +39,7 @@ pub(super) struct Program {
 pub(super) enum Scan {
     Table(Box<BlockRead>),
     People(PeopleColumns),
+    Gathered(GatheredTable),
 }
 
 /// Rows of nobody, with the keys by which a join finds them.
@@ -114,6 +118,8 @@ impl<'a> Lowering<'a> {
                 Some(Lowered { plan, time })
             }
             LogicalPlan::Projection(projection) => self.projection(projection, needs_order),
+            LogicalPlan::Sort(sort) if is_gathered(plan) => self.sort(sort).map(Lowered::of),
+            LogicalPlan::Limit(limit) if is_gathered(plan) => self.limit(limit).map(Lowered::of),
             LogicalPlan::Sort(sort) => {
                 let ([key], None) = (sort.expr.as_slice(), sort.fetch) else {
                     return None;
@@ -122,6 +128,8 @@ impl<'a> Lowering<'a> {
                 (key.asc && column.is_person()).then(|| self.rows(&sort.input, needs_order))?
             }
             LogicalPlan::Aggregate(aggregate) => self.groups(aggregate, needs_order),
+            // DataFusion returns the rows of all people in the order of their window.
+            LogicalPlan::Window(_) if needs_order && is_gathered(plan) => None,
             LogicalPlan::Window(window) => self.window(window),
             LogicalPlan::Join(join) => self.join(join, needs_order),
             LogicalPlan::Union(union) => {
@@ -140,12 +148,38 @@ impl<'a> Lowering<'a> {
         }
     }
 
+    /// The orders of a global query are total, so that of their input does not matter.
+    fn sort(&mut self, sort: &Sort) -> Option<Plan> {
+        let keys = order_keys(&mut Exprs::new(self.state, sort.input.schema()), &sort.expr)?;
+        let sorted = Plan::Sort(Box::new(self.rows(&sort.input, false)?.plan), keys);
+        Some(match sort.fetch {
+            Some(rows) => Plan::Limit(Box::new(sorted), 0..rows),
+            None => sorted,
+        })
+    }
+
+    fn limit(&mut self, limit: &Limit) -> Option<Plan> {
+        let (Ok(SkipType::Literal(skipped)), Ok(FetchType::Literal(rows))) =
+            (limit.get_skip_type(), limit.get_fetch_type())
+        else {
+            return None;
+        };
+        let end = rows.map_or(usize::MAX, |rows| skipped.saturating_add(rows));
+        let input = self.rows(&limit.input, true)?.plan;
+        Some(Plan::Limit(Box::new(input), skipped..end))
+    }
+
     fn scan(&mut self, scan: &TableScan, needs_order: bool) -> Option<Lowered> {
         let provider = source_as_provider(&scan.source).ok();
         let provider = provider.filter(|_| scan.fetch.is_none())?;
         let fields = scan.projected_schema.fields();
         let input = Box::new(Plan::Scan(self.scans.len()));
         let mut columns = Vec::with_capacity(fields.len());
+        if let Some(table) = provider.downcast_ref::<GatheredTable>() {
+            self.scans.push(Scan::Gathered(table.clone()));
+            let is_whole = scan.projection.is_none() && table.has_plain_types();
+            return is_whole.then(|| Lowered::of(*input));
+        }
         if let Some(people) = provider.downcast_ref::<PeopleTable>() {
             let mut tags = Vec::new();
             for field in fields {
@@ -324,7 +358,7 @@ impl<'a> Lowering<'a> {
             width += own.calls.len();
             windows.push(own);
         }
-        let Lowered { mut plan, time } = self.rows(&window.input, true)?;
+        let Lowered { mut plan, time } = self.rows(&window.input, !is_gathered(&window.input))?;
         for own in windows {
             plan = Plan::Window(Box::new(plan), own);
         }

@@ -69,6 +69,15 @@ fn positional(exprs: &mut Exprs<'_>, call: &expr::WindowFunction) -> Option<Wind
         ("row_number", []) => with_frame(WindowFunction::Rows, Bound::Partition, here),
         ("rank", []) => with_frame(WindowFunction::Rank, Bound::Peers, here),
         ("dense_rank", []) => with_frame(WindowFunction::DenseRank, here, here),
+        ("ntile", [tiles]) => {
+            let tiles = u32::try_from(integer(literal(tiles)?)?).ok();
+            let function = WindowFunction::Tile(tiles.filter(|tiles| *tiles > 0)?);
+            with_frame(function, Bound::Partition, Bound::Partition)
+        }
+        ("percent_rank", []) => with_frame(WindowFunction::ShareBefore, Bound::Peers, here),
+        ("cume_dist", []) => {
+            with_frame(WindowFunction::ShareWithin, Bound::Partition, Bound::Peers)
+        }
         ("first_value", [value]) => framed(call, WindowFunction::First(exprs.lower(value)?, None))?,
         ("last_value", [value]) => framed(call, WindowFunction::Last(exprs.lower(value)?))?,
         (name @ ("lag" | "lead"), [value, rest @ ..]) => {

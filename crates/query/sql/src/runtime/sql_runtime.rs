@@ -171,7 +171,7 @@ impl SqlRuntime {
         move || memory.idle()
     }
 
-    /// Drops all cached plans and their SQL, whose literals may identify an erased person, all
+    /// Drops all cached plans and outlines, whose SQL may identify an erased person, all
     /// blocks, and the groups that wait for the second part of a tag.
     pub fn clear_caches(&self) {
         self.extensions.iter().for_each(|own| own.clear());

@@ -59,6 +59,26 @@ impl SessionSpec {
     pub(crate) fn shard_table(&self, table: &TableAt) -> ShardTable {
         ShardTable::new(table.clone(), self.zone).within(self.people.row_scope())
     }
+
+    /// The table `name`, which may be `people`.
+    pub(crate) fn table(&self, name: &str) -> Option<Arc<dyn TableProvider>> {
+        if name == PEOPLE {
+            return Some(self.people_table());
+        }
+        let table = self
+            .tables
+            .iter()
+            .find(|own| own.schema.name.as_str() == name)?;
+        Some(Arc::new(self.shard_table(table)))
+    }
+
+    fn people_table(&self) -> Arc<dyn TableProvider> {
+        Arc::new(PeopleTable::new(
+            self.shard,
+            Arc::clone(&self.people),
+            self.zone,
+        ))
+    }
 }
 
 /// What a query runs over: a shard at one index.
@@ -98,16 +118,16 @@ pub(crate) fn build_session(
     session(env, config, spec, stop)
 }
 
-/// As [`build_session`], for a plan that is already optimized. Such a plan contains its functions,
-/// and building or copying all functions of a session takes longer than a small query.
+/// As [`build_session`], for a plan that is already optimized. Such a plan contains its functions
+/// and tables, and building all those of a session takes longer than a small query.
 pub(crate) fn running_session(
     runtime: &SqlRuntime,
     spec: &SessionSpec,
     stop: &Stop,
-) -> Result<SessionContext> {
+) -> SessionContext {
     let env = runtime.query_env(stop);
     let config = query_config(runtime, &env);
-    with_tables(running_state(env, config, spec), spec)
+    SessionContext::new_with_state(running_state(env, config, spec).build())
 }
 
 fn query_config(runtime: &SqlRuntime, env: &RuntimeEnv) -> SessionConfig {
@@ -162,15 +182,12 @@ fn running_state(
 }
 
 fn with_tables(state: SessionStateBuilder, spec: &SessionSpec) -> Result<SessionContext> {
-    let zone = spec.zone;
     let context = SessionContext::new_with_state(state.build());
     for table in &spec.tables {
         let name = table.schema.name.as_str();
-        let provider = Arc::new(spec.shard_table(table)) as Arc<dyn TableProvider>;
-        context.register_table(quoted(name), provider)?;
+        context.register_table(quoted(name), Arc::new(spec.shard_table(table)))?;
     }
-    let people = PeopleTable::new(spec.shard, Arc::clone(&spec.people), zone);
-    context.register_table(quoted(PEOPLE), Arc::new(people))?;
+    context.register_table(quoted(PEOPLE), spec.people_table())?;
     Ok(context)
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::TreeNodeRecursion;
@@ -20,6 +20,7 @@ use tagma_core::time::Zone;
 use super::check::check_tag;
 use super::error::Error;
 use super::job::{TagPart, TagSpec};
+use super::recent_outlines::{OutlinedRun, RecentOutlines};
 use super::shape::TagShape;
 use super::shared_plan::shared_plan;
 use super::source::RowSource;
@@ -42,6 +43,12 @@ const VALIDATED_TOGETHER_MIN: usize = 8;
 
 /// Longer SQL is validated alone, where the optimizer's size limits apply.
 const VALIDATED_TOGETHER_SQL_BYTES_MAX: usize = 4_096;
+
+/// A larger run takes much longer than its outlines, which are then not remembered.
+const REMEMBERED_TAGS_MAX: usize = 16;
+
+/// The columns of `people` as the tag with a name sees them.
+pub(super) type PeopleColumns<'a> = &'a (dyn Fn(&Name) -> Vec<(Name, TagKind)> + Sync);
 
 /// Tags with equal keys can share a scan: see [`super::run_shared_scan`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,23 +73,30 @@ pub struct TagOutline {
     pub scan: Option<ScanKey>,
 }
 
-/// The outline of each tag. `people_columns` gives the columns of `people` as a tag sees them. SQL
-/// with an outline may still be invalid. Stack as for [`super::run_tag`].
+/// The outline of each tag. SQL with an outline may still be invalid. Stack as for
+/// [`super::run_tag`].
 #[tagma_macros::boxed]
 pub async fn outline_tags(
     runtime: &SqlRuntime,
     specs: &[TagSpec],
     tables: &[TableSchema],
-    people_columns: &(dyn Fn(&Name) -> Vec<(Name, TagKind)> + Sync),
+    people_columns: PeopleColumns<'_>,
 ) -> Vec<Result<TagOutline, Error>> {
+    let recent = runtime.extension::<RecentOutlines>();
+    if let Some(known) = recent.find(specs, tables, people_columns) {
+        return known.into_iter().map(Ok).collect();
+    }
     let quick = plan_in_sessions(runtime, specs, tables, false).await;
     let mut outlines = Vec::with_capacity(specs.len());
+    let mut people = Vec::new();
     for (spec, quick) in specs.iter().zip(quick) {
         if let Some(quick) = quick {
             outlines.push(Ok(quick.outline));
             continue;
         }
-        let checked = check_tag(runtime, spec, tables, people_columns(&spec.name)).await;
+        let columns = people_columns(&spec.name);
+        people.push((spec.name.clone(), columns.clone()));
+        let checked = check_tag(runtime, spec, tables, columns).await;
         outlines.push(checked.map(|query| TagOutline {
             reach: query.reach,
             reads_tables: query.reads_tables,
@@ -90,6 +104,15 @@ pub async fn outline_tags(
             reads_clock: query.reads_clock,
             scan: None,
         }));
+    }
+    if (1..=REMEMBERED_TAGS_MAX).contains(&specs.len()) && outlines.iter().all(Result::is_ok) {
+        recent.add(OutlinedRun {
+            specs: specs.to_vec(),
+            tables: tables.to_vec(),
+            people,
+            outlines: outlines.iter().flatten().cloned().collect(),
+            made: Instant::now(),
+        });
     }
     outlines
 }

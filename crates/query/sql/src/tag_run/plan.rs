@@ -68,7 +68,7 @@ async fn plan_here(
     }
     let mut shared = None;
     if let CachedTag::Planned(known) = &cached {
-        let context = running_session(runtime, session, stop).map_err(failed)?;
+        let context = running_session(runtime, session, stop);
         shared = known
             .over(&Binding::new(&context, session, stop))
             .map(|plan| (context, plan, known.query.clone()));

@@ -61,4 +61,11 @@ impl Gather for Prefetch {
             None => self.shards.rows(part),
         }
     }
+
+    fn rows_by_shard(&self, part: PartRef) -> Vec<GatheredRows> {
+        match self.parts.get() {
+            Some(_) => vec![self.rows(part)],
+            None => self.shards.rows_by_shard(part),
+        }
+    }
 }

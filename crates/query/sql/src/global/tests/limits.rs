@@ -84,6 +84,25 @@ fn what_runs_too_long_is_stopped() {
 }
 
 #[test]
+fn rows_that_are_too_many_for_one_block_give_the_same_result() {
+    let sql = "SELECT oneid, kind, ts, amount, rank() OVER (ORDER BY amount DESC) FROM events \
+               ORDER BY oneid, ts";
+    let rows_with = |memory| {
+        let bounds = Bounds {
+            memory,
+            seconds: 120,
+            ..ROOMY
+        };
+        within(bounds, 2_000, sql).expect(sql)
+    };
+    let small = 48 << 20;
+    let rows = rows_with(small);
+    // A block takes at most an eighth of the memory, and a row has more than 32 bytes.
+    assert!(32 * rows.len() > small / 8, "{}", rows.len());
+    assert!(rows == rows_with(1 << 30));
+}
+
+#[test]
 fn what_grows_too_big_is_refused() {
     for sql in [
         "SELECT ntile(9) OVER (ORDER BY amount) AS n, kind, ts, price FROM events",

@@ -8,7 +8,7 @@ use arrow::datatypes::Int64Type;
 use tagma_core::OneId;
 use tagma_core::schema::TagKind;
 
-use super::cluster::{Person, asked, oneid, people};
+use super::cluster::{Person, asked, oneid, people, texts};
 use crate::test_world::chain;
 
 /// (person, value) in the order of the answer.
@@ -155,4 +155,15 @@ fn a_value_has_to_be_somebodys() {
         "{}",
         chain(&error)
     );
+}
+
+#[test]
+fn without_an_order_rows_come_in_that_of_their_window() {
+    let sql = "SELECT rank() OVER (ORDER BY spent DESC) FROM people";
+    let rows = texts(&asked(&people(), 3, (sql, None)).expect(sql));
+    let ranks = Vec::from_iter(
+        rows.iter()
+            .map(|row| row[0].parse::<u32>().expect("a rank")),
+    );
+    assert!(ranks.len() > 10 && ranks.is_sorted(), "{ranks:?}");
 }

@@ -66,6 +66,9 @@ running: count(*); count(<value>); sum(amount); sum(<int>); avg(qty)
 extreme: min(<value>); max(<value>)
 window: row_number() OVER (<partition> ORDER BY <total_order>);
   rank() OVER (<partition> ORDER BY <key>); dense_rank() OVER (<partition> ORDER BY <key>, <key>);
+  ntile(3) OVER (<partition> ORDER BY <total_order>);
+  ntile(40) OVER (<partition> ORDER BY <total_order>);
+  percent_rank() OVER (<partition> ORDER BY <key>); cume_dist() OVER (<partition> ORDER BY <key>);
   lag(<value>) OVER (<partition> ORDER BY <total_order>);
   lead(<text>, 2, 'none') OVER (<partition> ORDER BY <total_order>);
   lag(qty, -1, 0) OVER (<partition> ORDER BY <total_order>);

@@ -17,7 +17,7 @@ use tagma_engine::eval::Sections;
 use super::aggregator::Aggregator;
 use super::branch::{Branch, BranchCodes, Purpose, parts_of};
 use super::indexed_rows::{SectionFrames, StoredColumn, indexed_source};
-use crate::blocks::{Frames, table_blocks};
+use crate::blocks::{FRAME_ROWS, Frames, table_blocks};
 use crate::person_rows::evaluate::ShardRows;
 use crate::person_rows::index_plan::IndexPlan;
 use crate::person_rows::indexed::SourceIndex;
@@ -224,7 +224,7 @@ impl<'p> Pass<'p> {
                 codes: branch.codes(),
                 branch: Arc::new(branch),
                 time,
-                rows: Rows::Blocks(Frames::new(vec![blocks], usize::MAX)),
+                rows: Rows::Blocks(Frames::new(vec![blocks], FRAME_ROWS)),
             });
         }
         Ok(readers)
