@@ -175,7 +175,12 @@ mod tests {
         for (text, moment) in [("a", (5, 2)), ("b", (5, 9)), ("c", (4, 11)), ("d", (5, 3))] {
             edges.add(0, moment, Cell::Text(text));
         }
-        assert_eq!((edges.of(0), edges.bytes()), (Cell::Text("b"), empty + 1));
+        // A replaced string stays until the reset, because other people may have its slot.
+        let kept = 2 * (size_of::<Kept>() + 1);
+        assert_eq!(edges.of(0), Cell::Text("b"));
+        assert_eq!(edges.bytes(), empty + kept);
+        edges.reset(1);
+        assert_eq!((edges.of(0), edges.bytes()), (Cell::Null, empty));
     }
 
     #[test]
