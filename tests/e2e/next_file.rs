@@ -135,6 +135,7 @@ impl Shop {
                 file: undone.file,
                 file_bytes: undone.file_bytes,
                 has_valid_row_keys: true,
+                covers: false,
             };
             let opened = ingest.open_load(open).await?.into_inner();
             let load = opened.load.context("no load")?;

@@ -31,6 +31,7 @@ use super::{
     forward::{Forwarder, forwarded, relayed},
     guard::{FirstRequests, PerCaller, WriteAdmission, caller},
     quality,
+    replace_table::replace_table,
 };
 use crate::{
     error::Error,
@@ -76,7 +77,17 @@ impl Ingest {
             file: request.file,
             bytes: request.file_bytes,
         };
-        let mut load = load(self.service.open_load(open).await.map_err(status)?);
+        let opened = self.service.open_load(open).await.map_err(status)?;
+        let note = service::LoadNote {
+            awaits_cover: request.covers && !opened.state.finished,
+            ..service::LoadNote::default()
+        };
+        let loads = [opened.state.producer];
+        self.service
+            .note_loads(&opened.table, &loads, note)
+            .await
+            .map_err(status)?;
+        let mut load = load(opened);
         if !load.finished {
             // Clients of every version resume after `rows + rejected` rows.
             load.rejected += load.suppressed;
@@ -125,6 +136,7 @@ impl Ingest {
         let note = service::LoadNote {
             modified_us: request.modified_unix_us,
             confirms_deletions: request.confirms_deletions,
+            awaits_cover: false,
         };
         let loads = [producer];
         let noting = service.note_loads(&closed.table, &loads, note);
@@ -152,6 +164,9 @@ impl Ingest {
             MergeProgress::Done(index, waiting) => (index.0, 0, service.visible(waiting).await),
             MergeProgress::Pending(pending) => (0, pending, Vec::new()),
         };
+        if pending == 0 {
+            service::orders_matched(service.context()).await;
+        }
         let producers = if pending == 0 {
             request.report_producers.as_slice()
         } else {
@@ -175,27 +190,6 @@ impl Ingest {
         })
     }
 
-    async fn replace_table_here(
-        service: &service::IngestService,
-        request: ReplaceTableRequest,
-    ) -> Result<ReplaceTableResponse, Status> {
-        let table = Name::new(&request.table).map_err(|e| invalid(e.to_string()))?;
-        let loads = request.loads.into_iter().map(ProducerId).collect();
-        let replacing =
-            service.replace_table(&table, loads, request.allow_deletions, request.keep_newer);
-        let outcome = replacing.await.map_err(status)?;
-        Ok(ReplaceTableResponse {
-            log_index: outcome.index.0,
-            held: outcome.held.unwrap_or_default(),
-            deleted: outcome.replacement.deleted,
-            total: outcome.replacement.total,
-            kept: outcome.kept,
-            last_change_unix_us: outcome.last_change.map(|time| time.0),
-            rejected: outcome.rejected,
-            was_replaced: outcome.was_replaced,
-        })
-    }
-
     async fn undo_load_here(
         service: &service::IngestService,
         request: UndoLoadRequest,
@@ -203,6 +197,9 @@ impl Ingest {
         let producer = ProducerId(request.producer);
         let undone = service.undo_keeping_refusals(producer).await;
         let (undone, refusals_kept) = undone.map_err(status)?;
+        if undone.undone.settled.is_some() {
+            service::orders_matched(service.context()).await;
+        }
         let people = undone.undone.people;
         Ok(UndoLoadResponse {
             load: Some(load(undone.load)),
@@ -367,6 +364,7 @@ impl IngestService for Ingest {
         for one in &mut loads {
             let note = page.notes.get(&one.producer);
             one.modified_unix_us = note.and_then(|note| note.modified_us);
+            one.awaits_cover = note.is_some_and(|note| note.awaits_cover);
         }
         Ok(Response::new(ListLoadsResponse {
             loads,
@@ -380,7 +378,7 @@ impl IngestService for Ingest {
         request: Request<ReplaceTableRequest>,
     ) -> Result<Response<ReplaceTableResponse>, Status> {
         let service = self.service.acting_for(caller(&request)?);
-        let here = |request| Self::replace_table_here(&service, request);
+        let here = |request| replace_table(&service, request);
         self.forwarder.led(request, here).await
     }
 
@@ -415,6 +413,7 @@ fn load(load: service::Load) -> Load {
         mapping: load.mapping,
         guests: load.guests,
         modified_unix_us: None,
+        awaits_cover: false,
     }
 }
 

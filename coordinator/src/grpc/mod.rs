@@ -42,6 +42,7 @@ mod purposes;
 mod quality;
 mod registry;
 mod relay;
+mod replace_table;
 mod retention;
 mod routes;
 mod scheduled_export;

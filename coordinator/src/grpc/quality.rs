@@ -1,7 +1,7 @@
 //! `QualityService` over gRPC, and profiles of files on the wire.
 
+mod compare_files;
 mod load_effect;
-mod range_keys;
 mod row_check;
 mod table_problems;
 
@@ -14,7 +14,7 @@ use tagma_proto::pb::ingest::v1::{
     ListQualityRequest, ListQualityResponse, LoadQuality, RefusedRows,
     quality_service_server::QualityService,
 };
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     convert::{invalid, status, table_problem_to_wire},
@@ -73,12 +73,12 @@ impl QualityService for Quality {
         self.forwarder.led(request, here).await
     }
 
-    async fn list_range_keys(
+    async fn compare_files(
         &self,
-        request: Request<pb::ListRangeKeysRequest>,
-    ) -> Result<Response<pb::ListRangeKeysResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let response = range_keys::list_range_keys(&service, request.into_inner()).await;
+        request: Request<Streaming<pb::CompareFilesRequest>>,
+    ) -> Result<Response<pb::CompareFilesResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let response = compare_files::compare_files(&context, request.into_inner()).await;
         response.map(Response::new)
     }
 

@@ -118,6 +118,10 @@ impl KeyPublisher<'_> {
         let space = self.files.space.clone();
         let map = empty_key_map(&catalog, schema, catalog.replaced_before(table, None));
         let reader = KeyRebuild::of_map(map, &space);
+        let reader = self
+            .router
+            .with_covers(&catalog, schema, None, reader, &space)
+            .await?;
         let shards = Vec::from_iter(catalog.shards.keys().copied());
         let reader = self.router.read_keys(&catalog, &shards, reader).await?;
         let flush = reader.finish().0.freeze(catalog.applied);

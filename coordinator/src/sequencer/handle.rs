@@ -156,7 +156,9 @@ impl SequencerHandle {
     ) -> Result<PeopleChanged> {
         let (reply, answer) = oneshot::channel();
         let timeout = match change {
-            PeopleChange::Retract(_) | PeopleChange::Replace(_) => RANKING_TIMEOUT,
+            PeopleChange::Retract(_) | PeopleChange::Replace(_) | PeopleChange::Cover(_) => {
+                RANKING_TIMEOUT
+            }
             _ => RESPONSE_TIMEOUT,
         };
         self.send(Request::Change(Box::new(change), request, reply))?;

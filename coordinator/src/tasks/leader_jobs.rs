@@ -56,6 +56,11 @@ pub(crate) fn leader_jobs(
         LeaderJob::new("reresolution", reresolve::run),
         LeaderJob::new("shared_identifiers", shared_values::run),
         LeaderJob::new("children", place_children::run),
+        LeaderJob::periodic(
+            "orders",
+            Duration::from_secs(1),
+            crate::service::match_orders,
+        ),
         // Verification only reads, and corruption can be the reason that the erasure replay does
         // not finish.
         LeaderJob::new("verification", move |job| verify::run(job, verify_interval))

@@ -112,7 +112,7 @@ Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
-Quality | load | | SettleProblem ListRangeKeys ComputeRowKeys CheckRows GetLoadEffect
+Quality | load | | SettleProblem CompareFiles ComputeRowKeys CheckRows GetLoadEffect
 Query | operate | ListQueries | CancelQuery
 Retention | browse | GetRetention ListTrash |
 Retention | define load | | RestoreTable PurgeTrash

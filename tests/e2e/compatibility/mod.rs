@@ -9,6 +9,7 @@ mod fixed_port;
 mod fixture;
 mod http;
 mod month_partitions;
+mod ranges;
 mod record;
 mod refunds;
 mod refusals;

@@ -137,7 +137,17 @@ fn an_older_range_is_held_until_its_deletions_are_allowed() -> Result<()> {
     fails(client, &RUN, "looks like an older export")?;
     check_rows(client, "sales", 2)?;
     client.ask(&[&RUN[..], &["--allow-deletions"]].concat())?;
-    check_rows(client, "sales", 1)
+    check_rows(client, "sales", 1)?;
+
+    // The parts of a day replace it together.
+    put(
+        &bucket,
+        "c-1.csv",
+        "card,n,sold_on\nc1,1,2026-03-02\nc2,2,2026-03-02\n",
+    )?;
+    put(&bucket, "c-2.csv", "card,n,sold_on\nc3,3,2026-03-02\n")?;
+    client.ask(&RUN)?;
+    check_rows(client, "sales", 4)
 }
 
 #[test]

@@ -2,11 +2,14 @@
 
 mod access;
 mod charts;
+mod exports;
 mod five_tables;
 mod guests;
 mod lines;
+mod order_identity;
 mod order_totals;
 mod order_warnings;
 mod rejections;
 mod removals;
+mod replayed_loads;
 mod shop;

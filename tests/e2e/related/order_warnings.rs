@@ -111,7 +111,7 @@ fn an_order_in_two_sources_is_reported_until_one_yields() -> Result<()> {
     let shop = Shop::filled()?;
     let event = format!("{EVENT}  - table: erp\n    occurrence: order_id\n    amount: paid\n");
     shop.apply(&[&events_table("erp"), &event])?;
-    // Only order 1 is shared: the shop's order 2 is Ann's.
+    // Only order 1 is shared, on another day: the shop's order 2 is Ann's.
     let rows = "ann,2025-01-11,1,35\nbob,2025-02-01,2,6\nbob,2025-02-02,50,9\n";
     shop.load("erp", &format!("{HEADER}{rows}"))?;
     assert_eq!(shop.totals("sales orders")?, "225 6");
@@ -161,7 +161,9 @@ fn orders_are_matched_in_the_zone_in_which_they_are_selected() -> Result<()> {
     // In Denver, both orders are in February. The second is in March only east of UTC+8.
     let rows = "ann,2025-03-01T01:00:00Z,1,100\nann,2025-02-28T15:30:00Z,2,7\n";
     shop.load("web", &format!("{HEADER}{rows}"))?;
-    shop.load("erp", &format!("{HEADER}{rows}"))?;
+    // With equal amounts, they would count once without `yields_to`.
+    let other_amounts = rows.replace(",100", ",101").replace(",7", ",8");
+    shop.load("erp", &format!("{HEADER}{other_amounts}"))?;
     shop.load(
         "refunds",
         &format!("{HEADER}ann,2025-03-05T00:00:00Z,1,30\n"),

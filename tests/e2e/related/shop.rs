@@ -70,7 +70,12 @@ pub(super) struct Shop {
 impl Shop {
     /// A server without definitions.
     pub(super) fn empty() -> Result<Self> {
-        let server = Server::start_with(&FLAGS)?;
+        Self::with_flags(&FLAGS)
+    }
+
+    /// As [`Shop::empty`], with these flags of the server.
+    pub(super) fn with_flags(flags: &[&str]) -> Result<Self> {
+        let server = Server::start_with(flags)?;
         Ok(Self {
             client: server.client().clone(),
             server,

@@ -9,6 +9,13 @@ export default {
   range_without_dates: "所有行都没有日期，因此不会替换已有数据",
   range_held:
     "“{file}”未导入：{reason}。如果导入，会替换{rows}（共 {total:number} 行）：新增 {added:number} 行，删除 {deleted:number} 行",
+  changes_held: "“{file}”未导入：{reason}。如果导入，会覆盖 {total:number} 行",
+  range_too_many_rows:
+    "一次导出最多 {limit:number} 行时才能替换数据表“{table}”中的行，请减少每次导入的文件",
+  range_beside_failed_file:
+    "“{file}”未导入：它会删除一些行，而这些行可能在导入失败的文件中。请先更正那个文件，或不带它重新导入",
+  range_rejected_after_load:
+    "新数据已导入，但因有 {rejected:number} 行被拒绝，此前的 {deleted:number} 行尚未删除。请撤销导入并更正文件，或确认删除后重新导入",
   range_older_export: "表中已有更晚的数据，这个文件可能是较早导出的",
   range_older_file: "文件的修改时间或文件名中的日期早于表中已有的文件，这个文件可能是较早导出的",
   range_partial_parents:

@@ -37,6 +37,7 @@ export default {
   preview_without_time: "“{source}”有 {rows} 行没有时间，未计入",
   proposal_amount: "哪个是实际支付的金额？",
   proposal_cancelled: "哪一列只在订单取消后才有值？",
+  proposal_original_receipt: "退货记录的哪一列是原销售的单号？",
   proposal_consumed: "哪一列是本次服务的金额？",
   proposal_event: "哪个事件算作购买？",
   proposal_event_rows: "{value}（{rows} 行）",

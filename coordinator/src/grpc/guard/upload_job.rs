@@ -26,7 +26,7 @@ const ACTIONS: [&str; 15] = [
     "IngestService/CloseLoad",
     "IngestService/AwaitMerges",
     "IngestService/UndoLoad",
-    "QualityService/ListRangeKeys",
+    "QualityService/CompareFiles",
     "QualityService/ComputeRowKeys",
     "QualityService/CheckRows",
     "QualityService/GetLoadEffect",

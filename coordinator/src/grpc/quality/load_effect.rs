@@ -21,6 +21,7 @@ pub(super) async fn get_load_effect(
         EffectSubject::Rows {
             ipc: request.rows_ipc,
             replaces: request.replaces,
+            covers: request.covers,
         }
     } else if request.rows_ipc.is_empty() {
         EffectSubject::Loads(request.loads.into_iter().map(ProducerId).collect())

@@ -5,10 +5,11 @@ use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, future::try_join_all, stream::select_all};
 use tagma_core::{
     ErrorKind, ShardId,
-    catalog::{Catalog, codec},
+    catalog::{Catalog, Coverage, ProducerId, codec},
     row_changes::RelatedScan,
+    schema::TableSchema,
 };
-use tagma_journal::KeyReader;
+use tagma_journal::{Covers, KeyReader, KeyRebuild, KeySpace};
 
 use super::Router;
 use crate::{
@@ -35,8 +36,45 @@ impl Router {
                 let added = added.await;
                 reader = added.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
             }
+            reader.end_scan()?;
         }
         Ok(reader)
+    }
+
+    /// The `coverages` of `table`, with the orders that their loads name at the index of `catalog`.
+    ///
+    /// # Errors
+    /// As [`Router::read_keys`].
+    pub(crate) async fn read_covers(
+        &self,
+        catalog: &Catalog,
+        table: &TableSchema,
+        coverages: Vec<Coverage>,
+        space: &KeySpace,
+    ) -> Result<Covers> {
+        let shards = Vec::from_iter(catalog.shards.keys().copied());
+        self.read_keys(catalog, &shards, Covers::new(table, coverages, space))
+            .await
+    }
+
+    /// Gives `rebuild` the coverages of `table` that remain without the load `undone`, if it needs
+    /// them.
+    ///
+    /// # Errors
+    /// As [`Router::read_keys`].
+    pub(crate) async fn with_covers(
+        &self,
+        catalog: &Catalog,
+        table: &TableSchema,
+        undone: Option<ProducerId>,
+        rebuild: KeyRebuild,
+        space: &KeySpace,
+    ) -> Result<KeyRebuild> {
+        if !rebuild.needs_covers() {
+            return Ok(rebuild);
+        }
+        let coverages = catalog.coverages_of(&table.name, undone);
+        Ok(rebuild.with_covers(self.read_covers(catalog, table, coverages, space).await?))
     }
 
     /// The result of `scan` over all shards at the index of `catalog`, in any order.

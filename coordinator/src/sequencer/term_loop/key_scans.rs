@@ -16,11 +16,13 @@ use std::{
 use futures::{FutureExt, future::select_all};
 use tagma_core::{
     ErrorKind, LogIndex, RowSeq,
-    catalog::{ApplyDocuments, Catalog, RequestId},
+    catalog::{ApplyDocuments, Catalog, ProducerId, RequestId},
     row_changes::RowChange,
     schema::{Name, TableSchema},
 };
-use tagma_journal::{CommittedBatches, KeyMap, KeyMaps, KeyRebuild, PeopleChange, PreparedWrite};
+use tagma_journal::{
+    CommittedBatches, CoveredRows, KeyMap, KeyMaps, KeyRebuild, PeopleChange, PreparedWrite,
+};
 use tagma_store::Store;
 use tokio::sync::oneshot;
 use tokio_util::task::AbortOnDropHandle;
@@ -89,6 +91,8 @@ struct RebuildPlan {
     from: i64,
     /// The ranges of `_seq` that are being undone; `None` if only the map is needed.
     undone: Option<Vec<(i64, i64)>>,
+    /// The load that is being undone.
+    undone_load: Option<ProducerId>,
 }
 
 impl TableRequest {
@@ -119,6 +123,7 @@ impl TableRequest {
             table: table.clone(),
             from,
             undone: Some(undone),
+            undone_load: None,
         };
         match self {
             Self::Write(..) | Self::Parent(_) => Vec::new(),
@@ -145,7 +150,10 @@ impl TableRequest {
                     PeopleChange::Retract(load) => {
                         let rows = catalog.undoable(*load).ok()?.rows_at.iter().flatten();
                         let from = catalog.replaced_before(&table.name, Some(*load));
-                        Some(plan(table, from, rows.copied().collect()))
+                        Some(RebuildPlan {
+                            undone_load: Some(*load),
+                            ..plan(table, from, rows.copied().collect())
+                        })
                     }
                     PeopleChange::Replace(planned) => {
                         catalog.check_replacement(planned).ok()?;
@@ -278,6 +286,7 @@ impl TermLoop<'_> {
                     table: table.clone(),
                     from,
                     undone: None,
+                    undone_load: None,
                 });
             }
         }
@@ -375,11 +384,30 @@ impl TermLoop<'_> {
                     .await?;
             }
             TableRequest::Change(change, id, reply) => {
+                let covered = match &*change {
+                    PeopleChange::Cover(covered) => Some(Arc::clone(covered)),
+                    _ => None,
+                };
                 self.change(*change, changes, id, reply).await?;
+                if let Some(covered) = covered.filter(|_| self.chain > chain) {
+                    self.cover_keys(covered).await?;
+                }
             }
         }
         // Keep the new maps only if the entry was accepted, in which case it used a chain number.
         self.install(if self.chain > chain { maps } else { Vec::new() });
+        Ok(())
+    }
+
+    /// Updates the key map after a coverage is committed, which is cheaper than rebuilding it.
+    async fn cover_keys(&mut self, covered: Arc<CoveredRows>) -> Result<()> {
+        let mut maps = std::mem::take(&mut self.keys.maps);
+        let committed = std::mem::take(&mut self.keys.committed);
+        let run = move || {
+            maps.commit(&committed);
+            maps.cover(&covered).map(|()| maps)
+        };
+        self.keys.maps = self.beside(run).await??;
         Ok(())
     }
 
@@ -431,9 +459,22 @@ async fn rebuild(
             });
             let has_expired = catalog.row_cutoffs.contains_key(&name);
             if has_expired && keeps_ranking && plan.table.has_table_keys() {
-                reader = reader.after_expiry(catalog.replaced_before(&name, None));
+                let coverages = catalog.coverages_of(&name, None);
+                let covers = router
+                    .read_covers(&catalog, &plan.table, coverages, &files.space)
+                    .await?;
+                reader = reader.after_expiry(catalog.replaced_before(&name, None), covers);
             }
         }
+        let reader = router
+            .with_covers(
+                &catalog,
+                &plan.table,
+                plan.undone_load,
+                reader,
+                &files.space,
+            )
+            .await?;
         let reader = router.read_keys(&catalog, &shards, reader).await?;
         let (map, outranked) = reader.finish();
         info!(table = %name, keys = map.key_count(), after_index, "read the keys of a table");

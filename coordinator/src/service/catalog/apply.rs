@@ -21,6 +21,7 @@ use super::{
     inherited_labels::inherited_label_warnings,
     likely_mistakes::sum_warnings,
     open_columns::open_column_warnings,
+    order_matching::orders_matched,
 };
 use crate::{
     error::Result,
@@ -111,11 +112,16 @@ impl CatalogService {
         let checked = self.check_change(drafts, Purpose::Apply).await?;
         checked.approvals.require_none()?;
         self.context.reaches(checked.documents.level()).await;
+        let documents = &checked.documents;
+        let changes_events = !(documents.business_events.is_empty() && documents.tables.is_empty());
         let (index, changes) = self
             .context
             .sequencer
             .define(checked.documents, request)
             .await?;
+        if changes_events {
+            orders_matched(&self.context).await;
+        }
         if changes.iter().any(is_campaign_edit) {
             adopt_edits(&self.context).boxed().await;
         }

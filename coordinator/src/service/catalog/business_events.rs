@@ -62,6 +62,7 @@ impl CatalogService {
             let whole = view.whole();
             if let Some(stored) = whole.business_event_at(event.name.as_str(), whole.applied) {
                 keep_inferred_statuses(event, stored);
+                event.keep_matched_orders(stored);
             }
         }
         if documents.has_events_or_metrics() {

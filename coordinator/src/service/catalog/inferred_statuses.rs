@@ -60,7 +60,7 @@ impl CatalogService {
     }
 
     /// Applies an idempotent `change` to a business event, and retries after a conflict.
-    async fn update_event(
+    pub(super) async fn update_event(
         &self,
         name: &Name,
         change: &(dyn Fn(&mut BusinessEvent) + Sync),

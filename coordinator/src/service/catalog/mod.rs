@@ -21,6 +21,7 @@ mod message_documents;
 pub(super) mod metric_effects;
 mod omitted_keys;
 mod open_columns;
+pub(super) mod order_matching;
 mod origins;
 pub(super) mod plan;
 pub(crate) mod policy;

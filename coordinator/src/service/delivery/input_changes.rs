@@ -271,7 +271,7 @@ pub(super) fn input_definitions(catalog: &Catalog, expr: &str) -> BTreeMap<Strin
             found.extend(last.map(|(index, _)| (format!("list {name}"), index.to_string())));
         }
         for name in expr.tables() {
-            let version = catalog.business_event_version(name.as_str(), catalog.applied);
+            let version = catalog.business_event_defined_at(name.as_str(), catalog.applied);
             found.extend(version.map(|index| (format!("event {name}"), index.to_string())));
         }
     }

@@ -188,10 +188,18 @@ impl Replay {
             Preparer::new(&catalog, parts.directory.key()).prepare(raw)
         };
         let prepared = tokio::task::spawn_blocking(prepare).await;
-        let write = prepared.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
+        let mut write = prepared.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
         if !write.changes_something() {
             return Ok(None);
         }
+        let catalog = context.catalog();
+        let coverages = catalog.coverages_of(&write.table().name, None);
+        let space = &context.sequencer.keys.space;
+        let covers = context
+            .router
+            .read_covers(&catalog, write.table(), coverages, space)
+            .await?;
+        write.covers = Some(std::sync::Arc::new(covers));
         let recorded = context.sequencer.write(write).await?;
         self.last_sequence += 1;
         Ok(Some(recorded))

@@ -28,6 +28,9 @@ pub(crate) struct LoadNote {
     pub(crate) modified_us: Option<i64>,
     /// Whether the user has confirmed its deletions.
     pub(crate) confirms_deletions: bool,
+    /// Whether it is to replace a part of its table, and has not done so yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) awaits_cover: bool,
 }
 
 /// A lock that lets the leader change only one record of load notes at a time.
@@ -53,17 +56,36 @@ impl IngestService {
         loads: &[ProducerId],
         note: LoadNote,
     ) -> Result<()> {
+        if note == LoadNote::default() {
+            return Ok(());
+        }
+        let add = |own: &mut LoadNote| {
+            own.modified_us = own.modified_us.or(note.modified_us);
+            own.confirms_deletions |= note.confirms_deletions;
+            own.awaits_cover |= note.awaits_cover;
+        };
+        self.change_notes(table, loads, &add).await
+    }
+
+    /// Changes the notes of `loads`. Does nothing below feature level 8.
+    ///
+    /// # Errors
+    /// Any error of the Raft proposal.
+    pub(super) async fn change_notes(
+        &self,
+        table: &Name,
+        loads: &[ProducerId],
+        change: &(dyn Fn(&mut LoadNote) + Sync),
+    ) -> Result<()> {
         let context = self.context();
-        if note == LoadNote::default() || context.catalog().level < NEXT_FILE_LEVEL {
+        if context.catalog().level < NEXT_FILE_LEVEL {
             return Ok(());
         }
         let lock = context.state::<NotesLock>();
         let _guard = lock.0.lock().await;
         let mut notes = load_notes(&context.catalog(), table);
         for load in loads {
-            let own = notes.entry(load.0).or_default();
-            own.modified_us = own.modified_us.or(note.modified_us);
-            own.confirms_deletions |= note.confirms_deletions;
+            change(notes.entry(load.0).or_default());
         }
         while notes.len() > NOTES_MAX {
             notes.pop_first();

@@ -177,7 +177,7 @@ impl IngestService {
         Self::new(self.context.acting_for(caller))
     }
 
-    pub(in crate::service) fn context(&self) -> &Context {
+    pub(crate) fn context(&self) -> &Context {
         &self.context
     }
 

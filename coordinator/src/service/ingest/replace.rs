@@ -30,9 +30,12 @@ use crate::{
 const NEWER_KEPT_MICROS: i64 = 7 * MICROS_PER_DAY;
 
 /// The outcome of a request to replace a table.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ReplaceOutcome {
-    pub(crate) replacement: Replacement,
+    /// The number of keys or people that the loads lack.
+    pub(crate) deleted: u64,
+    /// The number that the table had. It is 0 for a partial replacement.
+    pub(crate) total: u64,
     /// The index from which the replaced rows are gone; zero if the replacement is held back.
     pub(crate) index: LogIndex,
     /// Why the replacement is held back, if it is.
@@ -48,8 +51,26 @@ pub(crate) struct ReplaceOutcome {
     pub(crate) last_change: Option<AsOf>,
 }
 
-/// The table, the loads, whether deletions are allowed, and whether newer changes stay.
-type ReplaceRequest = (Name, Vec<ProducerId>, bool, bool);
+/// A request to replace the rows of a table.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ReplaceRequest {
+    pub(crate) table: Name,
+    pub(crate) loads: Vec<ProducerId>,
+    pub(crate) allow_deletions: bool,
+    /// Whether changes that are newer than the dump stay.
+    pub(crate) keep_newer: bool,
+    /// Set if the loads replace only what they cover.
+    pub(crate) partial: Option<PartialReplacement>,
+}
+
+/// The settings of a replacement of some dates, or of the lines of some orders.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PartialReplacement {
+    /// The earlier loads whose rows stay.
+    pub(crate) kept: Vec<ProducerId>,
+    /// The number of stored rows that the files lack, if none of their rows is rejected.
+    pub(crate) expected_deletions: u64,
+}
 
 type SharedOutcome = Shared<BoxFuture<'static, Result<ReplaceOutcome>>>;
 
@@ -58,22 +79,21 @@ type SharedOutcome = Shared<BoxFuture<'static, Result<ReplaceOutcome>>>;
 struct RunningReplacements(Mutex<BTreeMap<ReplaceRequest, SharedOutcome>>);
 
 impl IngestService {
-    /// Makes `loads` the contents of `table`. Reading a large table can outlast a call, so the work
-    /// continues without its caller, and a retry waits for the same outcome.
+    /// Makes some loads the contents of their table, or of a part of it. Reading a large table can
+    /// outlast a call, so the work continues without its caller, and a retry waits for the same
+    /// outcome.
     ///
     /// # Errors
     /// PermissionDenied; those of [`Catalog::plan_replacement`], of reading the keys, and of the
     /// sequencer.
     pub(crate) async fn replace_table(
         &self,
-        table: &Name,
-        mut loads: Vec<ProducerId>,
-        allow_deletions: bool,
-        keep_newer: bool,
+        mut request: ReplaceRequest,
     ) -> Result<ReplaceOutcome> {
-        self.context().authorize_row_removal(table)?;
-        loads.sort_unstable();
-        loads.dedup();
+        let table = request.table.clone();
+        self.context().authorize_row_removal(&table)?;
+        request.loads.sort_unstable();
+        request.loads.dedup();
         let running: Arc<RunningReplacements> = self.context().state();
         let start = |request: &ReplaceRequest| {
             let (service, running, request) = (self.clone(), running.clone(), request.clone());
@@ -91,7 +111,7 @@ impl IngestService {
         };
         let outcome = {
             let mut all = running.0.lock();
-            let entry = all.entry((table.clone(), loads, allow_deletions, keep_newer));
+            let entry = all.entry(request);
             entry.or_insert_with_key(start).clone()
         };
         let outcome = outcome.await?;
@@ -102,8 +122,20 @@ impl IngestService {
     }
 
     async fn replace(&self, request: ReplaceRequest) -> Result<ReplaceOutcome> {
-        let (table, loads, allow_deletions, keep_newer) = request;
+        let ReplaceRequest {
+            table,
+            loads,
+            allow_deletions,
+            keep_newer,
+            partial,
+        } = request;
         let table = &table;
+        if let Some(mut partial) = partial {
+            if allow_deletions {
+                partial.expected_deletions = u64::MAX;
+            }
+            return self.cover(table, &loads, &partial).await;
+        }
         let context = self.context();
         context.leads().await;
         context.reaches(ROW_CHANGES_LEVEL).await;
@@ -139,12 +171,13 @@ impl IngestService {
         let rejected = rejected_rows(&catalog, &loads);
         let held = reason_to_hold(&replacement, schema.kind, rejected);
         let note = LoadNote {
-            modified_us: None,
             confirms_deletions: allow_deletions && held.is_some(),
+            ..LoadNote::default()
         };
         self.note_loads(table, &loads, note).await?;
         let mut outcome = ReplaceOutcome {
-            replacement,
+            deleted: replacement.deleted,
+            total: replacement.total,
             index: LogIndex::ZERO,
             held: held.filter(|_| !allow_deletions),
             rejected,
@@ -156,7 +189,7 @@ impl IngestService {
             return Ok(outcome);
         }
         let request = RequestId(format!("replace-{}", tagma_store::Nonce::random()));
-        let change = PeopleChange::Replace(outcome.replacement.clone());
+        let change = PeopleChange::Replace(replacement);
         outcome.index = match context.sequencer.change(change, request).await {
             Ok(changed) => changed.index,
             // A concurrent request may have been first.
@@ -214,7 +247,8 @@ impl IngestService {
 fn carried_out(catalog: &Catalog, table: &Name, loads: &[ProducerId]) -> Option<ReplaceOutcome> {
     let (index, last) = catalog.last_replacement(table)?;
     (last.loads == loads).then(|| ReplaceOutcome {
-        replacement: last.clone(),
+        deleted: last.deleted,
+        total: last.total,
         index: *index,
         held: None,
         rejected: rejected_rows(catalog, loads),

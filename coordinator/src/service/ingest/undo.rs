@@ -11,7 +11,10 @@ use tagma_core::{
     catalog::{ProducerId, RequestId, Undone},
 };
 
-use super::loads::{IngestService, Load};
+use super::{
+    coverage::deletions_of,
+    loads::{IngestService, Load},
+};
 use crate::{
     error::{Error, Result},
     sequencer::PeopleChange,
@@ -75,6 +78,9 @@ impl IngestService {
         let was_undone = self.undone(id).is_some();
         if !was_undone {
             context.catalog().undoable(id)?;
+            for deletions in deletions_of(&context.catalog(), id) {
+                Box::pin(self.undo_load(deletions)).await?;
+            }
             let request = RequestId(format!("undo-{}", tagma_store::Nonce::random()));
             let retract = PeopleChange::Retract(id);
             let retracted = context.sequencer.change(retract, request).await;

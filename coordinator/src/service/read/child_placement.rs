@@ -9,8 +9,9 @@ use tagma_core::{
     ErrorKind, LogIndex, Term,
     catalog::{Catalog, RowCount},
     message,
-    schema::{Name, TableSchema},
+    schema::{MaxAge, Name, TableSchema},
 };
+pub(crate) use tagma_journal::COPY_PRODUCER;
 use tokio::sync::watch;
 
 use crate::{
@@ -20,9 +21,6 @@ use crate::{
 
 /// The longest wait of [`children_placed`].
 const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The name of the producer that writes the copies of child rows.
-pub(crate) const COPY_PRODUCER: &str = "internal/children";
 
 /// The numbers of a child table's rows that belong to no person.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,6 +50,9 @@ pub(crate) struct Reranking {
     origins_changed: LogIndex,
     /// The last undo, replacement or replay of dead letters in one of the tables.
     reranked: Option<LogIndex>,
+    /// The maximum age of the parent table. Raising it restores rows, which no round has examined
+    /// while they were expired.
+    max_age: Option<MaxAge>,
 }
 
 impl Reranking {
@@ -62,6 +63,10 @@ impl Reranking {
         Self {
             origins_changed: catalog.origins_changed,
             reranked: reranked.max(),
+            max_age: catalog
+                .row_cutoffs
+                .get(parent)
+                .and_then(|cutoff| cutoff.max_age),
         }
     }
 }

@@ -133,7 +133,7 @@ async fn stale_tags(
     let changed = changes
         .last_of_rows(whole.tables.keys())
         .max(changes.last_of_people())
-        .max(whole.defined);
+        .max(whole.last_definition_or_match());
     // Building the graph plans the SQL of all tags, so avoid it if nothing has changed since a
     // tag's run.
     let has_graph = context.state::<State>().graph.lock().is_some();

@@ -13,6 +13,7 @@ use tagma_core::{
     ErrorKind, Value,
     schema::{Name, TableSchema},
     segment::nearest,
+    sql_text::string_literal,
 };
 
 use super::{
@@ -172,5 +173,14 @@ impl ReadPoint {
             let near = nearest(name, known.map(Name::as_str));
             Error::unknown("table", name, near)
         })
+    }
+}
+
+/// A value as SQL. Everything but an integer is a string, which its context converts.
+pub(in crate::service) fn literal(value: &Value) -> String {
+    match value {
+        Value::Null => "NULL".to_owned(),
+        Value::Int(number) => number.to_string(),
+        other => string_literal(&other.to_text()),
     }
 }

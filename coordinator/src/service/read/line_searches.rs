@@ -133,7 +133,7 @@ fn currency_lines(point: &ReadPoint, event: &BusinessEvent) -> Result<Option<Exp
 
 /// The last entry that may have changed the rows of a business event. It includes parent tables,
 /// because an array table's rows are stored in its parent.
-pub(super) fn last_write(catalog: &Catalog, event: &BusinessEvent) -> LogIndex {
+pub(in crate::service) fn last_write(catalog: &Catalog, event: &BusinessEvent) -> LogIndex {
     let mut names = event.tables();
     for name in event.tables() {
         let table = catalog.table_at(name.as_str(), catalog.applied);

@@ -11,6 +11,7 @@ pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
 pub(super) mod line_searches;
+pub(super) mod order_matches;
 pub(super) mod order_notices;
 pub(super) mod order_queries;
 mod person_identifiers;

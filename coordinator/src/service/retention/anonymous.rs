@@ -101,6 +101,8 @@ impl ExpiryCheck {
             from: self.next_seq,
             rows: ScannedRows::People,
             places: false,
+            columns: Vec::new(),
+            within: None,
         });
         let reader = PeopleReader {
             scans: scans.collect(),

@@ -99,10 +99,14 @@ pub(in crate::service) fn column_inputs(
                 if !column.as_str().starts_with(one.prefix.as_str()) {
                     continue;
                 }
-                inputs.extend(plan_inputs(&one.orders));
+                inputs.extend(one.orders.iter().flat_map(plan_inputs));
                 for (own, other) in &one.on {
                     inputs.extend(column_inputs(rows, own));
-                    inputs.extend(source_inputs(&one.orders, other));
+                    inputs.extend(
+                        one.orders
+                            .iter()
+                            .flat_map(|plan| source_inputs(plan, other)),
+                    );
                 }
             }
             inputs

@@ -20,7 +20,10 @@ use tagma_proto::{
     channel::{GrpcChannel, was_refused},
     from_status,
     pb::{
-        ingest::v1::{WriteRequest, WriteResponse},
+        ingest::v1::{
+            CompareFilesRequest, CompareFilesResponse, WriteRequest, WriteResponse,
+            quality_service_client::QualityServiceClient,
+        },
         segment::v1::{
             self as segment, list_service_client::ListServiceClient,
             segment_service_client::SegmentServiceClient,
@@ -120,6 +123,30 @@ impl Connection {
             let request = Request::from_parts(metadata, extensions, stream);
             ListServiceClient::new(channel).write_list(request).await
         })
+        .await
+    }
+
+    /// Compares files with their table. It takes as long as the cluster needs.
+    ///
+    /// # Errors
+    /// As for every call.
+    #[tagma_macros::boxed]
+    pub async fn compare_files(
+        &self,
+        messages: Vec<CompareFilesRequest>,
+    ) -> Result<CompareFilesResponse, RemoteError> {
+        self.call(
+            messages,
+            Repeat::IfUnavailable,
+            |channel, request| async move {
+                let request = request.map(futures::stream::iter);
+                let client = QualityServiceClient::new(channel);
+                client
+                    .max_decoding_message_size(MESSAGE_BYTES_MAX)
+                    .compare_files(request)
+                    .await
+            },
+        )
         .await
     }
 

@@ -24,6 +24,7 @@ pub async fn estimate_effect(
             table: table.to_string(),
             rows_ipc: planned.rows_ipc.clone().unwrap_or_default().into(),
             replaces: planned.replaces,
+            covers: planned.covers,
             ..GetLoadEffectRequest::default()
         };
         figures = connection.get_load_effect(request).await?.figures;

@@ -64,9 +64,9 @@ pub(crate) use self::send::dry_run::plan_named;
 pub use self::send::dry_run::{PlannedRows, plan_files};
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
-pub use self::send::staged::{NamedFile, load_named};
 pub use self::send::{held_refusals::RENAMED_CONSENT_KEY, row_sample::CHECKED_ROWS_MAX};
 pub use self::send::{members::JoinedPeople, merges::merges_landed, waiting::WaitingChildren};
+pub use self::send::{range::COMPARED_ROWS_MAX, staged::NamedFile, staged::load_named};
 pub use self::table::convert::{
     Conversion, Converted, MaxAgeChange, allow_widening, convert_table, rename_table, set_max_age,
 };

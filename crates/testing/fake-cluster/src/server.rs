@@ -350,11 +350,11 @@ impl ingest::quality_service_server::QualityService for Fake {
         Ok(Response::new(ingest::SettleProblemResponse::default()))
     }
 
-    async fn list_range_keys(
+    async fn compare_files(
         &self,
-        _: Request<ingest::ListRangeKeysRequest>,
-    ) -> Result<Response<ingest::ListRangeKeysResponse>, Status> {
-        Ok(Response::new(ingest::ListRangeKeysResponse::default()))
+        _: Request<tonic::Streaming<ingest::CompareFilesRequest>>,
+    ) -> Result<Response<ingest::CompareFilesResponse>, Status> {
+        Ok(Response::new(ingest::CompareFilesResponse::default()))
     }
 
     async fn compute_row_keys(

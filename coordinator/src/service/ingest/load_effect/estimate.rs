@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::{Context, read::point::ReadPoint},
+    service::{Context, ingest::coverage::lacking_rows, read::point::ReadPoint},
 };
 
 /// Sets `after` in those `figures` that can be estimated, and adds `merges` and `rejected`.
@@ -34,6 +34,7 @@ pub(super) async fn estimate(
     name: &Name,
     ipc: Bytes,
     replaces: bool,
+    covers: bool,
     figures: &mut Vec<LoadFigure>,
 ) -> Result<()> {
     if ipc.is_empty() {
@@ -69,7 +70,16 @@ pub(super) async fn estimate(
     let plans = sales_plans(point, &table, &batch, figures);
     let needed = BTreeSet::from_iter(plans.values().flat_map(|plan| plan.stored_columns(&table)));
     let layout = RowLayout::new(&table, needed);
-    let new = layout.planned_rows(&batch, &people)?;
+    let mut new = layout.planned_rows(&batch, &people)?;
+    if covers {
+        for deletions in lacking_rows(context, &table, &batch).await? {
+            let no_people = PeopleEstimate {
+                owners: vec![None; deletions.num_rows()],
+                ..PeopleEstimate::default()
+            };
+            new.extend(layout.planned_rows(&deletions, &no_people)?);
+        }
+    }
     let mut stored = Vec::new();
     if !replaces {
         let Ok(found) = layout.stored_rows(context, point, &new, &people).await else {

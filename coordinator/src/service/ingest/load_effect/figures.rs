@@ -43,8 +43,12 @@ pub(crate) enum EffectSubject {
     /// The rows of these finished loads.
     Loads(Vec<ProducerId>),
     /// Rows that are not loaded yet, as an Arrow IPC stream. With `replaces`, they would become the
-    /// table's whole contents.
-    Rows { ipc: Bytes, replaces: bool },
+    /// table's whole contents, and with `covers`, a part of them.
+    Rows {
+        ipc: Bytes,
+        replaces: bool,
+        covers: bool,
+    },
 }
 
 /// One figure, such as the number of rows, before and after a load. `None`: the value is unknown.
@@ -105,11 +109,15 @@ pub(in crate::service) async fn load_effect(
             let producers = producers(&context.catalog(), table, &loads)?;
             measure(context, &point, &schema, &producers).await?
         }
-        EffectSubject::Rows { ipc, replaces } => {
+        EffectSubject::Rows {
+            ipc,
+            replaces,
+            covers,
+        } => {
             let deadline = Instant::now() + EFFECT_TIMEOUT;
             let queries = queries(context, &point, &schema, QueryBudget::FULL, &[])?;
             let mut figures = read_figures(context, &queries, Some(&point), None).await;
-            let estimating = estimate(context, &point, table, ipc, replaces, &mut figures);
+            let estimating = estimate(context, &point, table, ipc, replaces, covers, &mut figures);
             // Figures that are not estimated in time keep an unknown `after`.
             timeout_at(deadline, estimating).await.unwrap_or(Ok(()))?;
             figures

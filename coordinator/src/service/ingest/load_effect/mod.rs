@@ -14,5 +14,6 @@ mod stored_matches;
 pub(in crate::service) use self::budget::QueryBudget;
 pub(super) use self::figures::load_effect;
 pub(crate) use self::figures::{EffectSubject, LoadFigure};
+pub(super) use self::row_check::latest_point;
 pub(crate) use self::row_check::{RowSample, check_rows};
 pub(in crate::service) use self::statuses::distinct_strings;

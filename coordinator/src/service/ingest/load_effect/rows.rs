@@ -6,7 +6,7 @@ use arrow::array::{AsArray, RecordBatch};
 use tagma_core::{
     Value,
     schema::{DELETED_COLUMN, Name, TableKind, TableSchema},
-    sql_text::{quoted, string_literal},
+    sql_text::quoted,
 };
 
 use super::people::PeopleEstimate;
@@ -15,7 +15,7 @@ use crate::{
     service::{
         Context,
         read::{
-            internal_sql::{select_with_guests, value},
+            internal_sql::{literal, select_with_guests, value},
             point::ReadPoint,
         },
     },
@@ -266,15 +266,6 @@ pub(super) fn deletion_flags(table: &TableSchema, batch: &RecordBatch) -> Vec<bo
     match column.and_then(|column| column.as_boolean_opt()) {
         Some(flags) => flags.iter().map(|flag| flag == Some(true)).collect(),
         None => vec![false; batch.num_rows()],
-    }
-}
-
-/// A value as SQL. Everything but an integer is a string, which its context converts.
-pub(super) fn literal(value: &Value) -> String {
-    match value {
-        Value::Null => "NULL".to_owned(),
-        Value::Int(number) => number.to_string(),
-        other => string_literal(&other.to_text()),
     }
 }
 

@@ -18,8 +18,9 @@ use tagma_core::{
 
 use super::{
     figures::numbers,
-    rows::{EffectRow, RowChange, RowLayout, literal, literal_lists},
+    rows::{EffectRow, RowChange, RowLayout, literal_lists},
 };
+use crate::service::read::internal_sql::literal;
 use crate::service::{Context, read::point::ReadPoint};
 
 /// The branches of a business event's SQL expansion that read one table.

@@ -13,17 +13,13 @@ use tagma_core::{
 };
 use tagma_load::{RecordColumns, RecordDifference, Replacements, names_a_version};
 
-use super::{
-    estimate::estimate_people,
-    row_check::latest_point,
-    rows::{RowLayout, literal},
-};
+use super::{estimate::estimate_people, row_check::latest_point, rows::RowLayout};
 use crate::{
     error::{Error, Result},
     service::{
         Context,
         read::{
-            internal_sql::{Row, select_with_guests},
+            internal_sql::{Row, literal, select_with_guests},
             point::ReadPoint,
         },
     },

@@ -416,6 +416,11 @@ impl<'a> Comparison<'a> {
                 loads.extend(&replacement.loads);
             }
         }
+        for (at, coverage) in self.catalog.coverages.get(name).into_iter().flatten() {
+            if span.after < *at && *at <= span.through {
+                loads.extend(&coverage.loads);
+            }
+        }
         let mut own = loads.iter().filter_map(|id| notes.get(&id.0));
         own.any(|note| note.confirms_deletions)
     }

@@ -95,15 +95,16 @@ impl PreparedSlot {
         context.in_touch()?;
         let catalog = context.catalog();
         let cache = context.state::<SlotCache>();
+        let defined = catalog.last_definition_or_match();
         let mut slots = Vec::with_capacity(names.len());
         for name in names {
-            let mut found = cache.get(catalog.defined, &name.to_lowercase());
+            let mut found = cache.get(defined, &name.to_lowercase());
             if found.is_none()
                 && let Some(saved) = SavedSlot::find(&catalog, name)?
             {
                 let slot =
                     Self::compile(context, &catalog, saved.document, Some(saved.revision)).await?;
-                cache.insert(catalog.defined, &slot);
+                cache.insert(defined, &slot);
                 found = Some(slot);
             }
             let found = found.filter(|one| context.is_cleared_for(&one.slot.document));

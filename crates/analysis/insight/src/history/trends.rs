@@ -273,7 +273,10 @@ pub(super) fn segment_digest(point: &dyn Snapshot, name: &Name) -> String {
 fn with_versions(point: &dyn Snapshot, expr: &Expr, index: LogIndex) -> String {
     let mut text = print(expr);
     for name in expr.tables() {
-        if let Some(version) = point.catalog().business_event_version(name.as_str(), index) {
+        if let Some(version) = point
+            .catalog()
+            .business_event_defined_at(name.as_str(), index)
+        {
             text += &format!("\n{version}");
         }
     }

@@ -15,6 +15,7 @@ use super::{
     typed_source::{SourceTables, TypedSource, TypedValue, sum_type},
 };
 use crate::{
+    meanings::has_new_meanings,
     schema::{Column, ColumnType, LineJoin, LineLink, OrderFacts, TableSchema},
     segment::{BindError, ColumnRef, CompareOp, Join, Literal, Scalar},
 };
@@ -76,8 +77,23 @@ impl<'a> BranchBuilder<'a> {
         if let Some(lines) = self.joined_lines() {
             tables.lookups.extend(lines.joined_lookups());
         }
+        // A date has no zone, so it is the same day in that of the query.
+        let is_dated = tables.own.queried_type(&self.part.time) == Some(ColumnType::Date);
+        let differs = |zone: &&str| {
+            tables
+                .own
+                .timezone
+                .as_deref()
+                .is_some_and(|own| own != *zone)
+        };
+        let date_zone = self.source.query_zone.filter(differs);
+        let date_zone = date_zone.filter(|_| is_dated && has_new_meanings(stored.level));
+        if let Some(zone) = date_zone {
+            tables.own.timezone = Some(zone.to_owned());
+        }
         Ok(Branch {
             is_refund: self.is_refund,
+            has_local_dates: date_zone.is_some(),
             ..self.source.branch(self.part, &tables, filter, columns)
         })
     }
@@ -119,7 +135,7 @@ impl<'a> BranchBuilder<'a> {
         if self.part.key.is_empty() {
             return exclusions;
         }
-        if self.source.other().is_some() {
+        if self.source.yields() {
             exclusions.push((Fact::Other.column(OrderFacts::PRESENT), YIELDED));
         }
         if self.is_refund && self.source.event.sources[self.source.number].matches_refunds {
@@ -317,7 +333,7 @@ fn is_parent_enough(source: EventPart<'_>, read: &EventRead) -> bool {
     let Some(lines) = orders.lines.as_ref() else {
         return false;
     };
-    if read.grain != Grain::Orders || lines.link != LineLink::Child || source.other().is_some() {
+    if read.grain != Grain::Orders || lines.link != LineLink::Child || source.yields() {
         return false;
     }
     // The join evaluates `total`, the refund and `where` in the table's time zone, whereas a plain

@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{columns::ORDER_AMOUNT, expression::NULL};
+use super::{columns::ORDER_AMOUNT, expression::NULL, matched_orders::MatchedOrders};
 use crate::{
     Message, message,
     schema::Name,
@@ -23,7 +23,7 @@ pub const NO_TIME: &str = "no_time";
 /// The class of a refund line whose order is present, but does not count.
 pub const ORDER_NOT_COUNTED: &str = "order_not_counted";
 
-/// The class of a line that would count if the source of `yields_to` did not have its order.
+/// The class of a line that would count if another source did not have its order.
 pub const YIELDED: &str = "yielded";
 
 /// A business event: a named union of filtered tables that defines, for example, a purchase.
@@ -130,6 +130,10 @@ pub struct EventSource {
     /// in documents: see [`Self::can_match_refunds`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub matches_refunds: bool,
+    /// The orders that it shares with another source or with its refunds, across owners. It has no
+    /// key in documents.
+    #[serde(default, skip_serializing_if = "MatchedOrders::is_empty")]
+    pub matched: MatchedOrders,
 }
 
 /// The lines of a source's orders. Expressions read the lines' table and these lookups.
@@ -327,6 +331,7 @@ impl BusinessEvent {
             part.has_orders()
                 || part.yields_to.is_some()
                 || part.matches_refunds
+                || !part.matched.is_empty()
                 || part.lookups.iter().any(|lookup| lookup.through.is_some())
         })
     }
@@ -363,6 +368,7 @@ impl EventSource {
             lines: None,
             yields_to: None,
             matches_refunds: false,
+            matched: MatchedOrders::default(),
         }
     }
 

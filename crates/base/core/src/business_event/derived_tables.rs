@@ -7,6 +7,7 @@ use super::{
     definition::BusinessEvent,
     expansion::Branch,
     expression::{NULL, ZERO, case, column, fixed_name, is_not_null, is_not_true},
+    matched_orders::OrderKeys,
     scope::Definitions,
     typed_source::{SourceTables, TypedSource, TypedValue, sum_type},
     view::{TypedEvent, fixed_column},
@@ -27,7 +28,7 @@ pub(super) enum Fact {
     Own,
     /// Whether the order of a refund is present and counts.
     Order,
-    /// Whether the source that `yields_to` names also has the order.
+    /// Whether the order counts in another source instead.
     Other,
 }
 
@@ -115,6 +116,12 @@ impl<'a> EventPart<'a> {
         Some(&self.typed.sources[number].0)
     }
 
+    /// Whether some of its orders may count in another source instead.
+    pub(super) fn yields(&self) -> bool {
+        let matched = &self.event.sources[self.number].matched;
+        self.other().is_some() || !matched.yielded.is_empty()
+    }
+
     /// The derived table `_orderN_EVENT`; `None` if the source needs neither a join nor facts.
     pub(super) fn order_table(&self) -> Result<Option<TableSchema>, BindError> {
         let orders = self.orders();
@@ -122,7 +129,7 @@ impl<'a> EventPart<'a> {
         if orders.link.is_none() && orders.has_several_lines() && orders.amount.is_some() {
             facts.push(Fact::Own);
         }
-        facts.extend(self.other().map(|_| Fact::Other));
+        facts.extend(self.yields().then_some(Fact::Other));
         let name = self.table_name("_order")?;
         if facts.is_empty() {
             return orders.link.map(|link| self.joined(name, link)).transpose();
@@ -141,7 +148,7 @@ impl<'a> EventPart<'a> {
         };
         let mut facts = vec![Fact::Order];
         facts.extend(self.orders().sum_type().map(|_| Fact::Own));
-        facts.extend(self.other().map(|_| Fact::Other));
+        facts.extend(self.yields().then_some(Fact::Other));
         let name = self.table_name("_refund")?;
         let table = self.with_facts(name, &refunds.tables.own, &refunds.key, &facts)?;
         Ok(Some(table))
@@ -221,16 +228,29 @@ impl<'a> EventPart<'a> {
         let mut facts = Vec::new();
         for fact in wanted {
             let other = self.other().filter(|_| *fact == Fact::Other);
-            let (orders, amount_type) = match other {
-                Some(other) => self.presence_plan(other)?,
-                None => self.order_plan(*fact)?,
+            let (orders, amount_type) = if *fact == Fact::Other {
+                (
+                    other.map(|other| self.presence_plan(other)).transpose()?,
+                    ColumnType::Int,
+                )
+            } else {
+                let (plan, amount_type) = self.order_plan(*fact)?;
+                (Some(plan), amount_type)
             };
             let pairs = key.iter().zip(&other.unwrap_or(self.orders()).key);
             let on = pairs.map(|(own, other)| (own.name.clone(), other.name.clone()));
+            let matched = &self.event.sources[self.number].matched;
+            let (present, counted) = match fact {
+                Fact::Own => (OrderKeys::default(), OrderKeys::default()),
+                Fact::Order => (matched.refunded.clone(), matched.counted.clone()),
+                Fact::Other => (matched.yielded.clone(), OrderKeys::default()),
+            };
             facts.push(OrderFacts {
                 prefix: fixed_name(fact.prefix()),
                 orders,
                 on: on.collect(),
+                present,
+                counted,
             });
             let added = [
                 (OrderFacts::PRESENT, ColumnType::Bool),
@@ -248,12 +268,11 @@ impl<'a> EventPart<'a> {
         Ok(rows.derived(name, distinct(columns)?, derivation))
     }
 
-    /// The plan of a fact that says only whether a source has a row, and the type of its amount.
-    fn presence_plan(&self, source: &TypedSource) -> Result<(LinePlan, ColumnType), BindError> {
+    /// The plan of a fact that says only whether a source has a row.
+    fn presence_plan(&self, source: &TypedSource) -> Result<LinePlan, BindError> {
         let values = [ColumnType::Bool, ColumnType::Int].map(|own| or_null(None, own));
         let zone = self.zone_of_filter(source);
-        let plan = self.plan(&source.tables, source.filter.clone(), &values, zone)?;
-        Ok((plan, ColumnType::Int))
+        self.plan(&source.tables, source.filter.clone(), &values, zone)
     }
 
     /// The plan of a fact about the source's own orders, and the type of its amount.
@@ -356,6 +375,7 @@ impl<'a> EventPart<'a> {
             },
             lookups,
             time: part.time.clone(),
+            has_local_dates: false,
             occurrence: part.key.iter().map(|one| one.name.clone()).collect(),
             columns,
             table: tables.own.clone(),

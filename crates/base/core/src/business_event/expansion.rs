@@ -92,6 +92,8 @@ pub struct Branch {
     pub lookups: Vec<Join>,
     /// The stored date or timestamp column.
     pub time: Name,
+    /// Whether `time` is a date, and `table` has the query's zone in place of its own.
+    pub has_local_dates: bool,
     /// The stored columns of the occurrence's key.
     pub occurrence: Vec<Name>,
     /// The value of each column that is read, not yet converted to the view's type. `occurrence`

@@ -14,6 +14,7 @@ mod derived_tables;
 mod expansion;
 mod expression;
 mod inputs;
+mod matched_orders;
 mod metric;
 mod metric_sql;
 mod resolved_metric;
@@ -34,6 +35,7 @@ pub use self::definition::{
 pub(crate) use self::expansion::expand_in_zone;
 pub use self::expansion::{Branch, EventRead, Expansion, Grain, Lines, expand};
 pub use self::expression::{column, parse_expression};
+pub use self::matched_orders::{MatchedOrders, OrderKeys};
 pub use self::metric::{
     BuyerType, EventAggregate, EventMeasure, Metric, MetricDefinition, MetricFormat, MetricRef,
 };

@@ -262,7 +262,7 @@ fn refunds_and_yielding_sources_look_up_their_orders() {
         panic!("no facts");
     };
     assert!(names(rows).contains(&"_amount"));
-    let other = &facts[0].orders.rows.sources[0].table;
+    let other = &facts[0].orders.as_ref().unwrap().rows.sources[0].table;
     assert_eq!(other.name.as_str(), "orders");
 }
 

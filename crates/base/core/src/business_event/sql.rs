@@ -204,6 +204,9 @@ impl Branch {
 
     fn time_sql(&self) -> String {
         let table = &self.table;
+        if self.has_local_dates {
+            return cast(&self.own_sql(self.time.as_str()), ColumnType::Timestamp);
+        }
         if table.time.as_ref() == Some(&self.time) && table.column(TS).is_none() {
             return self.own_sql(TS);
         }

@@ -55,6 +55,40 @@ impl Catalog {
         event.map(|_| version)
     }
 
+    /// As [`Self::business_event_version`], without the changes of its matched orders.
+    pub fn business_event_defined_at(&self, name: &str, index: LogIndex) -> Option<LogIndex> {
+        let event = self.business_event_at(name, index)?;
+        let versions = self.business_events.get(name)?.iter().rev();
+        let same = versions
+            .skip_while(|(from, _)| *from > index)
+            .take_while(|(_, own)| own.is_some_and(|own| own.has_definition_of(event)));
+        same.last().map(|(from, _)| from)
+    }
+
+    /// The last entry that changed a definition, or the matched orders of a business event.
+    pub fn last_definition_or_match(&self) -> LogIndex {
+        let events = self.business_events.values().filter_map(last_index);
+        events.fold(self.defined, LogIndex::max)
+    }
+
+    /// Stores `event` if only its matched orders are new, and returns whether it did. That is no
+    /// change of a definition, so approvals and saved plans stay valid.
+    pub(super) fn store_matched_orders(&mut self, index: LogIndex, event: &BusinessEvent) -> bool {
+        /// A query at an earlier index than these versions reads older matches.
+        const VERSIONS_KEPT: usize = 4;
+        let Some(history) = self.business_events.get_mut(&event.name) else {
+            return false;
+        };
+        let is_match = history
+            .current()
+            .is_some_and(|own| own != event && own.has_definition_of(event));
+        if is_match {
+            history.set(index, Some(event.clone()));
+            history.forget_repeated(VERSIONS_KEPT, BusinessEvent::has_definition_of);
+        }
+        is_match
+    }
+
     /// The user-defined metric of this name at `index`.
     pub fn metric_at(&self, name: &str, index: LogIndex) -> Option<&Metric> {
         self.metrics.get(name)?.at(index)
@@ -132,7 +166,10 @@ impl Catalog {
         &self,
         checked: Option<LogIndex>,
     ) -> Result<(), Refusal> {
-        let events = self.business_events.values().filter_map(last_index);
+        let events = self.business_events.iter().filter_map(|(name, history)| {
+            let defined = self.business_event_defined_at(name.as_str(), last_index(history)?);
+            defined.or(last_index(history))
+        });
         let mut changes = events.chain(self.metrics.values().filter_map(last_index));
         if checked.is_none_or(|checked| changes.all(|index| index <= checked)) {
             return Ok(());

@@ -139,6 +139,13 @@ pub enum PeopleOperation {
     RestoreTable(crate::schema::Name),
     /// The contents of a table are replaced.
     Replace(Box<Replacement>),
+    /// Some loads replace a part of a table.
+    Cover {
+        /// The table.
+        table: crate::schema::Name,
+        /// The loads, and what they cover.
+        coverage: Box<super::Coverage>,
+    },
     /// Repairs the identities of some people as if an undone load had never happened.
     Settle {
         /// The load, whose undo must be pending.

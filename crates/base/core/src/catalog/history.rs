@@ -47,6 +47,19 @@ impl<T: Clone> History<T> {
         }
     }
 
+    /// Drops the value that has `newer` values after it, if it `repeats` the one before it.
+    pub(super) fn forget_repeated(&mut self, newer: usize, repeats: impl Fn(&T, &T) -> bool) {
+        let Some(before) = self.versions.len().checked_sub(newer + 2) else {
+            return;
+        };
+        if let (Some(earlier), Some(value)) =
+            (&self.versions[before].1, &self.versions[before + 1].1)
+            && repeats(value, earlier)
+        {
+            self.versions.remove(before + 1);
+        }
+    }
+
     /// The values that were superseded at or before `floor`, each with the index where it began.
     pub fn unreadable(&self, floor: LogIndex) -> impl Iterator<Item = (LogIndex, &T)> {
         let pairs = self.iter().zip(self.iter().skip(1));

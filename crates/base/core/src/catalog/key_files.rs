@@ -107,6 +107,12 @@ impl Catalog {
             }
             Command::ChangePeople(change) => match &change.operation {
                 Some(PeopleOperation::Replace(replacement)) => vec![replacement.table.clone()],
+                // A covered row ranks as before, but a parent's key map also marks it as deleted.
+                Some(PeopleOperation::Cover { table, coverage })
+                    if coverage.deleted > 0 && !self.children_of(table, index).is_empty() =>
+                {
+                    vec![table.clone()]
+                }
                 Some(PeopleOperation::Retract { load }) => {
                     let load = self.producers.get(load).and_then(|one| one.load.as_ref());
                     Vec::from_iter(load.map(|load| load.table.clone()))

@@ -238,6 +238,7 @@ impl ChangePeople {
                 super::GRACE_PERIOD_LEVEL
             }
             Some(PeopleOperation::Replace(_)) => ROW_CHANGES_LEVEL,
+            Some(PeopleOperation::Cover { .. }) => SAFE_DEFAULTS_LEVEL,
             Some(PeopleOperation::DeleteTable(ref one)) if !one.tags.is_empty() => ANALYSIS_LEVEL,
             Some(PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_)) => 2,
             _ => 0,

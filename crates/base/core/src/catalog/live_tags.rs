@@ -195,7 +195,7 @@ impl Catalog {
             || clock.is_some_and(|clock| clock.next_tick.0 <= now.0)
             || clock.is_some_and(|clock| self.is_from_wrong_clock(clock.next_tick.0, now.0))
             || inputs.values().any(is_newer)
-            || (start < self.defined && self.reads_redefined(version))
+            || (start < self.last_definition_or_match() && self.reads_redefined(version))
     }
 
     /// Whether this version is a rollback, and the tag has not been redefined since.

@@ -103,7 +103,8 @@ impl Catalog {
         }
         let mut starts = Vec::new();
         for load in loads {
-            starts.extend(self.first_row_of_dump(table, *load)?);
+            let rows = self.complete_load_rows(table, *load)?;
+            starts.extend(rows.front().map(|(start, _)| *start));
         }
         let before = starts.iter().min().copied();
         let replacement = Replacement {
@@ -117,8 +118,12 @@ impl Catalog {
         Ok(replacement)
     }
 
-    /// The first `_seq` of a complete load of `table`; `None` if it has no rows.
-    fn first_row_of_dump(&self, table: &Name, id: ProducerId) -> Result<Option<i64>, Refusal> {
+    /// The ranges of `_seq` of a complete load of `table`.
+    pub(super) fn complete_load_rows(
+        &self,
+        table: &Name,
+        id: ProducerId,
+    ) -> Result<&imbl::Vector<(i64, i64)>, Refusal> {
         let number = id.0;
         let Some(load) = self.producers.get(&id).and_then(|one| one.load.as_ref()) else {
             let message = format!("load {number} does not exist: see `tagma load list`");
@@ -131,7 +136,7 @@ impl Catalog {
             _ if load.undone.is_some() => "was undone",
             _ if !load.finished => "is not complete",
             None => "was started by a version that did not record where its rows are stored",
-            Some(rows) => return Ok(rows.front().map(|(start, _)| *start)),
+            Some(rows) => return Ok(rows),
         };
         Err(conflict(format!(
             "load {number} ({}) {problem}, so it cannot replace table `{table}`: load the file \

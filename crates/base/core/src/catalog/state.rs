@@ -230,6 +230,9 @@ pub struct Catalog {
     /// oldest first.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub replacements: OrdMap<Name, Vector<(LogIndex, Replacement)>>,
+    /// For each table, what its loads cover, each with its index, oldest first.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub coverages: OrdMap<Name, Vector<(LogIndex, super::Coverage)>>,
     /// The tables that have received a row that deletes a key or a person's attributes.
     #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
     pub tables_with_deletions: OrdSet<Name>,

@@ -9,6 +9,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    change_people::PeopleOperation,
     command::Command,
     level::{ANALYSIS_LEVEL, SAFE_DEFAULTS_LEVEL},
     readers::DefinitionKind,
@@ -142,6 +143,14 @@ impl Catalog {
                 let mut removed = documents.removed.iter();
                 removed.any(|gone| !is_precise || gone.kind == DefinitionKind::Table)
                     || (documents.row_changes.is_some() && !documents.tables.is_empty())
+            }
+            Command::ChangePeople(change)
+                if let Some(PeopleOperation::Cover { table, coverage }) = &change.operation =>
+            {
+                if coverage.deleted > 0 {
+                    self.input_changes.tables.insert(table.clone(), index);
+                }
+                false
             }
             // Changes before the first recorded one are unknown.
             Command::RaiseLevel { .. } => !is_precise || self.input_changes.is_empty(),

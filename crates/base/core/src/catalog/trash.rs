@@ -252,6 +252,7 @@ impl Catalog {
         move_key(&mut self.last_writes, from, to);
         move_key(&mut self.old_load_rows, from, to);
         move_key(&mut self.replacements, from, to);
+        move_key(&mut self.coverages, from, to);
         move_key(&mut self.row_cutoffs, from, to);
         if self.tables_with_deletions.remove(from).is_some() {
             self.tables_with_deletions.insert(to.clone());

@@ -56,6 +56,7 @@ impl Catalog {
             earlier_zones: _, declared_shards: _,
             cluster: _, size: _, coordinators: _, workers: _, replication: _, shards: _,
             arrival_times: _, replacements: _, tables_with_deletions: _, row_cutoffs: _,
+            coverages: _,
         } = &mut visible;
         for object in hidden {
             match object {

@@ -285,6 +285,7 @@ fn write_source(keys: Keys, source: &EventSource) -> Node {
         lines,
         yields_to,
         matches_refunds: _,
+        matched: _,
     } = source;
     let occurrence = match occurrence.as_slice() {
         [only] => Node::Text(only.to_string()),

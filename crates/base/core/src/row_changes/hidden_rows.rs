@@ -20,7 +20,7 @@ pub struct RowChange {
     /// The table.
     pub table: Name,
     /// Rows that are hidden from this entry on, because another row with the same table-wide key
-    /// outranks them.
+    /// outranks them, or because a later load covers them.
     #[serde(default, skip_serializing_if = "RowSet::is_empty")]
     pub outranked: RowSet,
     /// Whether `outranked` replaces the table's set instead of adding to it.

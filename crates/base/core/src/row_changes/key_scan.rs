@@ -3,7 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::RowSet;
-use crate::schema::{Column, ColumnType, TableSchema};
+use crate::{
+    Value,
+    schema::{Column, ColumnType, Name, TableSchema},
+};
 
 /// The boolean column of a scan's result that is true for deletion markers. No table can declare
 /// this name.
@@ -24,6 +27,37 @@ pub struct KeyScan {
     /// Whether the result also has `_origin` and the time column, which locate a parent row.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub places: bool,
+    /// Further columns of the result.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<Name>,
+    /// If set, only the rows within these bounds are returned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub within: Option<ColumnBounds>,
+}
+
+/// The rows whose value in an `int`, `text`, `date` or `timestamp` column is within two bounds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ColumnBounds {
+    /// The column, which must be among those of the scan's result.
+    pub column: Name,
+    /// The lowest value.
+    pub min: Value,
+    /// The highest value.
+    pub max: Value,
+}
+
+impl KeyScan {
+    /// A scan for the default columns.
+    pub fn new(table: TableSchema, from: i64, rows: ScannedRows) -> Self {
+        Self {
+            table,
+            from,
+            rows,
+            places: false,
+            columns: Vec::new(),
+            within: None,
+        }
+    }
 }
 
 /// The rows that a [`KeyScan`] returns.

@@ -13,7 +13,7 @@ mod row_set;
 
 pub use self::hidden_rows::{HiddenAt, HiddenRows, RowChange};
 pub use self::indexed_rows::IndexedRows;
-pub use self::key_scan::{IS_DELETION, KeyScan, ScannedRows};
+pub use self::key_scan::{ColumnBounds, IS_DELETION, KeyScan, ScannedRows};
 pub use self::related_scan::{RelatedRows, RelatedScan};
 pub use self::row_cutoff::{CutoffMove, RowCutoff};
 pub use self::row_set::{RowSet, RowSetBuilder};

@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Column, Name, TableKind, TableSchema};
 use crate::{
+    business_event::OrderKeys,
     id::Owners,
     segment::{LinePlan, Node, NodeKind, RowSource},
     value::Value,
@@ -77,7 +78,10 @@ impl Derivation {
                 plans.flat_map(plan_tables).collect()
             }
             Self::Facts { rows, facts } => {
-                let others = facts.iter().flat_map(|fact| plan_tables(&fact.orders));
+                let others = facts
+                    .iter()
+                    .flat_map(|fact| &fact.orders)
+                    .flat_map(plan_tables);
                 std::iter::once(rows).chain(others).collect()
             }
         }
@@ -189,11 +193,18 @@ pub struct OrderFacts {
     /// `_other` (`yields_to`).
     pub prefix: Name,
     /// Selects the order's rows. Its values are the condition `counts`, which can be NULL, and the
-    /// amount, which has the scale of `PREFIX_amount` or is a NULL literal.
-    pub orders: LinePlan,
+    /// amount, which has the scale of `PREFIX_amount` or is a NULL literal. `None`: no
+    /// rows are read.
+    pub orders: Option<LinePlan>,
     /// The join condition: at least one pair of a column of the extended table and a column of the
     /// table of `orders`. Columns of different types are compared as text.
     pub on: Vec<(Name, Name)>,
+    /// The orders that are present even if the row's person has no row of them.
+    #[serde(default, skip_serializing_if = "OrderKeys::is_empty")]
+    pub present: OrderKeys,
+    /// Those of `present` that count.
+    #[serde(default, skip_serializing_if = "OrderKeys::is_empty")]
+    pub counted: OrderKeys,
 }
 
 impl OrderFacts {

@@ -131,7 +131,7 @@ impl TableSchema {
             }
             Derivation::Facts { rows, facts } => {
                 rows.change_stored(change);
-                plans.extend(facts.iter_mut().map(|one| &mut one.orders));
+                plans.extend(facts.iter_mut().flat_map(|one| &mut one.orders));
             }
         }
         for source in plans.into_iter().flat_map(|plan| &mut plan.rows.sources) {

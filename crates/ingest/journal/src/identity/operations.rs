@@ -3,7 +3,7 @@
 //! Owns how a person is named at that place in the log, and what the built-in tables learn. Decides
 //! nothing itself: [`tagma_identity::operate`] says what can be.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use arrow::{array::RecordBatch, error::ArrowError, ipc::writer::StreamWriter};
 use tagma_core::{
@@ -22,7 +22,7 @@ use tagma_identity::{IdentifierHash, IdentityMap, Layer, LayerBuilder, operate};
 
 use super::{entry::BuiltPeople, erase::erase};
 use crate::{
-    Erasure, Error, Result,
+    COPY_PRODUCER, CoveredRows, Erasure, Error, Result,
     write::built_in_rows::{Identities, Merges},
 };
 
@@ -52,6 +52,8 @@ pub enum PeopleChange {
     RestoreTable(Name),
     /// The contents of a table are replaced.
     Replace(Replacement),
+    /// Some loads replace a part of a table.
+    Cover(Arc<CoveredRows>),
     /// People are erased.
     Erase {
         /// The request.
@@ -73,6 +75,7 @@ impl PeopleChange {
             Self::DeleteTable(delete) | Self::TrashTable(delete) => Some(&delete.table),
             Self::RestoreTable(stored) => Some(&catalog.trash.get(stored)?.name),
             Self::Replace(planned) => Some(&planned.table),
+            Self::Cover(covered) => Some(&covered.table),
             _ => None,
         }
     }
@@ -134,6 +137,7 @@ pub fn build_change(
         PeopleChange::SkipOneIds(total) => skip_oneids(map, catalog, *total)?,
         PeopleChange::Retract(load) => retract(catalog, *load, outranked)?,
         PeopleChange::Replace(planned) => replace(catalog, planned, outranked)?,
+        PeopleChange::Cover(covered) => cover(catalog, covered)?,
         PeopleChange::DeleteTable(delete) => delete_table(catalog, delete, place.1)?,
         PeopleChange::DropTable(step) => drop_table(catalog, step)?,
         PeopleChange::TrashTable(delete) => trash_table(catalog, delete, place.1)?,
@@ -296,6 +300,37 @@ fn replace(catalog: &Catalog, planned: &Replacement, rows: Option<RowChange>) ->
     };
     let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
     let operation = PeopleOperation::Replace(Box::new(planned.clone()));
+    Ok((Layer::default(), operation, sections.collect()))
+}
+
+/// Every shard hides the covered rows, unless others may have taken their place since they were
+/// read: an undo or a replay brings back old rows, and a child row gets a new `_seq` when it moves.
+fn cover(catalog: &Catalog, covered: &CoveredRows) -> Result<Parts> {
+    let table = &covered.table;
+    catalog.check_coverage(table, &covered.coverage)?;
+    let schema = catalog.table_at(table.as_str(), catalog.applied);
+    let is_child = schema.is_some_and(|schema| schema.parent.is_some());
+    let copier = catalog
+        .stream(COPY_PRODUCER)
+        .and_then(|id| catalog.producers.get(&id));
+    let has_copies = is_child && copier.is_some_and(|one| one.last_index > covered.read_at);
+    if has_copies || !catalog.keys_continue_from(table, covered.read_at) {
+        let message = format!("the rows of table `{table}` keep changing: try again");
+        return Err(Error::new(ErrorKind::Unavailable, message));
+    }
+    let rows = RowChange {
+        outranked: covered.hidden.clone(),
+        ..RowChange::new(table.clone())
+    };
+    let section = SectionParts {
+        row_changes: Vec::from_iter((!rows.outranked.is_empty()).then_some(rows)),
+        ..SectionParts::default()
+    };
+    let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
+    let operation = PeopleOperation::Cover {
+        table: table.clone(),
+        coverage: Box::new(covered.coverage.clone()),
+    };
     Ok((Layer::default(), operation, sections.collect()))
 }
 

@@ -20,6 +20,9 @@ use super::{
 };
 use crate::{Error, PreparedWrite, Result};
 
+/// The name of the producer that writes the copies of child rows.
+pub const COPY_PRODUCER: &str = "internal/children";
+
 /// Where a child row belongs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Destination {

@@ -256,6 +256,44 @@ impl KeyMap {
         loser
     }
 
+    /// Adds a row that a coverage hides. It still outranks the other rows of its key, as a
+    /// deletion. Returns the `_seq` of another row that is outranked as a result.
+    pub(super) fn offer_covered(&mut self, row: &Candidate<'_>) -> Option<i64> {
+        let deletion = Candidate {
+            is_deletion: true,
+            ..*row
+        };
+        // A deletion without a version would also outrank the rows that have one.
+        if self.is_reset(&deletion) {
+            None
+        } else {
+            self.offer(&deletion)
+        }
+    }
+
+    /// Turns the winner of a key into a deletion at the `_seq` `before`, if it arrived earlier.
+    pub(super) fn cover(&mut self, key: KeyHash, before: i64) {
+        let mut state = self.state(key).unwrap_or_default();
+        let old = state.parent_state();
+        let Some(winner) = state.winner.as_mut().filter(|one| one.arrived() < before) else {
+            return;
+        };
+        // With its own `_seq`, a copy of the row that is in flight would still be accepted.
+        *winner = Candidate {
+            seq: before,
+            arrival: None,
+            is_deletion: true,
+            ..*winner
+        };
+        let mut entry = Vec::new();
+        state.encode(key, &mut entry);
+        self.recent.set(key, &entry);
+        self.unsaved_rows += 1;
+        if self.places.is_some() {
+            self.hints.record(old, ParentState::Deleted);
+        }
+    }
+
     /// Replaces the `_seq` of the recent winners and resets of `keys`.
     pub(super) fn renumber(&mut self, keys: &[KeyHash], number: &dyn Fn(i64) -> i64) {
         for (position, key) in keys.iter().enumerate() {

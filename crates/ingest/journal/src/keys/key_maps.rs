@@ -18,9 +18,10 @@ use tagma_core::{
 
 use super::{
     checkpoint::{KeyCheckpoint, KeyFlush, KeySpace},
+    coverage::new_coverage::CoveredRows,
     key_map::{Candidate, KeyMap, PREFETCHED_KEYS},
     places::Place,
-    row_keys::{KeyHash, NumberColumn},
+    row_keys::{KeyHash, NumberColumn, RowKeys},
 };
 use crate::{Error, PreparedWrite, Result};
 
@@ -165,6 +166,23 @@ impl KeyMaps {
         }
     }
 
+    /// Deletes the keys of the rows that a committed coverage hides, if their table has a map.
+    ///
+    /// # Errors
+    /// Internal if a key column is missing.
+    pub fn cover(&mut self, covered: &CoveredRows) -> Result<()> {
+        let Some(map) = self.get_mut(&covered.table) else {
+            return Ok(());
+        };
+        for rows in &covered.deletions {
+            let mut keys = RowKeys::of_columns(rows, &map.table().key, map.header().seed)?;
+            for key in (0..rows.num_rows()).filter_map(|row| keys.hash(row)) {
+                map.cover(key, covered.coverage.before());
+            }
+        }
+        Ok(())
+    }
+
     /// The estimated memory of all maps.
     pub fn bytes(&self) -> usize {
         self.0.values().map(|tracked| tracked.map.bytes()).sum()
@@ -227,6 +245,7 @@ impl BatchChanges {
         let arrivals = NumberColumn::arrivals(&write.columns, &write.table)?;
         let mut keys = tracked.map.keys_of(&write.columns)?;
         let hashes = Vec::from_iter(stored.iter().map(|one| keys.hash(one.row)));
+        let covered = write.covered_letters()?;
         for (position, one) in stored.iter().enumerate() {
             if position.is_multiple_of(PREFETCHED_KEYS) {
                 let end = hashes.len().min(position + PREFETCHED_KEYS);
@@ -235,7 +254,7 @@ impl BatchChanges {
             let Some(key) = hashes[position] else {
                 continue;
             };
-            changed.outranked.extend(tracked.map.offer(&Candidate {
+            let candidate = Candidate {
                 key,
                 version: keys.version(one.row),
                 seq: base + one.number,
@@ -245,7 +264,15 @@ impl BatchChanges {
                     time: times.get(one.row),
                 }),
                 is_deletion: write.is_deletion(one.row),
-            }));
+            };
+            if covered.get(one.row) == Some(&true) {
+                changed.outranked.push(candidate.seq);
+                changed
+                    .outranked
+                    .extend(tracked.map.offer_covered(&candidate));
+            } else {
+                changed.outranked.extend(tracked.map.offer(&candidate));
+            }
         }
         let hashes = hashes.into_iter().flatten().collect();
         tracked.provisional.push_back((self.chain, hashes));

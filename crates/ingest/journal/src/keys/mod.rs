@@ -3,6 +3,7 @@
 mod accounts;
 pub(crate) mod checkpoint;
 pub(crate) mod children;
+pub(crate) mod coverage;
 pub(crate) mod dump;
 mod entry;
 mod generation;
@@ -10,6 +11,7 @@ pub(crate) mod key_map;
 pub(crate) mod key_maps;
 pub(crate) mod parent_keys;
 pub(crate) mod places;
+pub(crate) mod rebuild;
 mod recent;
 mod row_keys;
 pub(crate) mod scans;

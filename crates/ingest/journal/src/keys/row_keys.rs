@@ -11,7 +11,7 @@ use tagma_core::{
     ErrorKind,
     schema::{ARRIVAL, Name, TableSchema},
 };
-use xxhash_rust::xxh3::xxh3_128_with_seed;
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
 use crate::{Error, Result};
 
@@ -45,7 +45,8 @@ pub(super) struct RowKeys<'a> {
 /// An optional column of integers, dates or timestamps.
 pub(super) struct NumberColumn<'a>(Option<Column<'a>>);
 
-struct Column<'a> {
+/// A key, version or time column of a batch.
+pub(super) struct Column<'a> {
     nulls: Option<&'a NullBuffer>,
     values: Values<'a>,
 }
@@ -138,6 +139,17 @@ impl<'a> RowKeys<'a> {
         Some(self.buffer.as_slice())
     }
 
+    /// The hash of a row's scope, in which null equals the empty string. Coverages store it.
+    pub(super) fn scope(&self, row: usize) -> u64 {
+        self.key
+            .iter()
+            .fold(0, |seed, column| match column.cell(row) {
+                Cell::Null => xxh3_64_with_seed(&[], seed),
+                Cell::Number(number) => xxh3_64_with_seed(&number.to_le_bytes(), seed),
+                Cell::Text(text) => xxh3_64_with_seed(text.as_bytes(), seed),
+            })
+    }
+
     /// Null in a table without a version.
     pub(super) fn version(&self, row: usize) -> Cell<'a> {
         let version = self.version.as_ref();
@@ -173,7 +185,7 @@ impl<'a> NumberColumn<'a> {
 }
 
 impl<'a> Column<'a> {
-    fn named(rows: &'a RecordBatch, name: &str) -> Result<Self> {
+    pub(super) fn named(rows: &'a RecordBatch, name: &str) -> Result<Self> {
         rows.column_by_name(name).and_then(Self::of).ok_or_else(|| {
             let message = format!("the rows have no key or version column `{name}`");
             Error::new(ErrorKind::Internal, message)
@@ -200,7 +212,7 @@ impl<'a> Column<'a> {
         Some(Self { nulls, values })
     }
 
-    fn cell(&self, row: usize) -> Cell<'a> {
+    pub(super) fn cell(&self, row: usize) -> Cell<'a> {
         if self.nulls.is_some_and(|nulls| nulls.is_null(row)) {
             return Cell::Null;
         }

@@ -1,18 +1,19 @@
-//! Computations over the keys that shards scan: a table's key map and outranked rows, the keys that
-//! a replacement would delete, and the keys that several people have.
+//! Computations over the keys that shards scan: the keys that a replacement would delete, and the
+//! keys that several people have.
 
 use arrow::array::AsArray;
 use bytes::Bytes;
 use tagma_cells::columns::{Ids, numbers};
 use tagma_core::{
-    ErrorKind, LogIndex, RowSeq,
-    row_changes::{IS_DELETION, KeyScan, RowSet, RowSetBuilder, ScannedRows},
+    ErrorKind,
+    row_changes::{IS_DELETION, KeyScan, ScannedRows},
     schema::{HIDDEN_COLUMNS, TableSchema},
 };
 
 use super::{
     accounts::RemainingAccounts,
     checkpoint::KeySpace,
+    coverage::covers::Covers,
     dump::DumpComparison,
     key_map::{Candidate, KeyMap},
     places::StoredPlaces,
@@ -30,21 +31,32 @@ pub trait KeyReader: Send + 'static {
     /// # Errors
     /// Corrupt for an unreadable stream; those of writing key files.
     fn add(&mut self, rows: Bytes) -> Result<()>;
+
+    /// Ends the current scan.
+    ///
+    /// # Errors
+    /// As [`KeyReader::add`].
+    fn end_scan(&mut self) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// A scanned row.
-struct Scanned<'a> {
-    candidate: Candidate<'a>,
-    has_person: bool,
+pub(super) struct Scanned<'a> {
+    pub(super) candidate: Candidate<'a>,
+    pub(super) has_person: bool,
+    /// Whether a coverage hides it.
+    pub(super) is_covered: bool,
     /// Its `_ids`, which only an `attributes` table with deletions sends.
     ids: Option<&'a [u8]>,
 }
 
 /// Calls `visit` for each row with a key, and returns the `_seq` of the others, which only a
 /// converted table has. `keys` provides the hashes.
-fn visit_rows(
+pub(super) fn visit_rows(
     keys: &mut KeyMap,
     rows: Bytes,
+    covers: Option<&Covers>,
     visit: &mut dyn FnMut(&mut KeyMap, &Scanned<'_>),
 ) -> Result<Vec<i64>> {
     let corrupt = |error: arrow::error::ArrowError| Error::wrap(ErrorKind::Corrupt, &error);
@@ -63,6 +75,17 @@ fn visit_rows(
     let time = keys.table().time.as_ref();
     let places = keys.places.map(|_| StoredPlaces::new(&rows, time));
     let places = places.transpose()?;
+    let arrived = || {
+        Vec::from_iter(
+            seqs.iter()
+                .enumerate()
+                .map(|(row, seq)| arrivals.get(row).unwrap_or(*seq)),
+        )
+    };
+    let covered = covers
+        .filter(|covers| !covers.is_empty())
+        .map(|covers| covers.hides(&rows, &arrived()));
+    let covered = covered.transpose()?.unwrap_or_default();
     let mut keyless = Vec::new();
     for row in 0..rows.num_rows() {
         let Some(key) = row_keys.hash(row) else {
@@ -81,6 +104,7 @@ fn visit_rows(
         let scanned = Scanned {
             candidate,
             has_person,
+            is_covered: covered.get(row) == Some(&true) && !candidate.is_deletion,
             ids: ids.as_ref().map(|ids| ids.row(row).unwrap_or_default()),
         };
         visit(keys, &scanned);
@@ -88,147 +112,10 @@ fn visit_rows(
     Ok(keyless)
 }
 
-fn scan(map: &KeyMap, rows: ScannedRows) -> KeyScan {
+pub(super) fn scan(map: &KeyMap, rows: ScannedRows) -> KeyScan {
     KeyScan {
-        table: map.table().clone(),
-        from: map.first_seq(),
-        rows,
         places: map.places.is_some(),
-    }
-}
-
-/// Rebuilds a table's key map, and computes all of its outranked rows.
-#[derive(Debug)]
-pub struct KeyRebuild {
-    map: KeyMap,
-    outranked: RowSetBuilder,
-    /// The rows of the last scan.
-    rows: ScannedRows,
-    /// Half-open ranges of `_seq` to ignore, ascending.
-    undone: Vec<(i64, i64)>,
-    /// Set if keys are per person now: the first `_seq` after they stopped being table-wide.
-    /// Table-wide deletions still outrank the rows before it, and nothing else does.
-    table_keys_end: Option<i64>,
-    /// Set for a table with expired rows: the keys that have a winner or a deletion now, by their
-    /// hashes in `map`.
-    ranked: Option<KeyMap>,
-    /// Whether the current scan collects those keys.
-    is_collecting: bool,
-    /// The index of the checkpoint that it continues from.
-    resumes: Option<LogIndex>,
-    space: KeySpace,
-    scans: usize,
-}
-
-impl KeyRebuild {
-    /// Only completes `map`, which is empty or has just been opened from a checkpoint. The table's
-    /// outranked rows stay as they are.
-    pub fn of_map(map: KeyMap, space: &KeySpace) -> Self {
-        let index = map.header().index;
-        Self {
-            map,
-            outranked: RowSetBuilder::default(),
-            rows: ScannedRows::NotOutranked,
-            undone: Vec::new(),
-            table_keys_end: None,
-            ranked: None,
-            is_collecting: false,
-            resumes: (index > LogIndex::ZERO).then_some(index),
-            space: space.clone(),
-            scans: 0,
-        }
-    }
-
-    /// Computes the outranked rows too, as if the rows in the ranges `undone` were gone. If the
-    /// table's keys are per person, `table_keys_end` is the first `_seq` since they have been.
-    #[must_use]
-    pub fn with_outranked(self, undone: Vec<(i64, i64)>, table_keys_end: i64) -> Self {
-        Self {
-            rows: ScannedRows::All,
-            undone,
-            table_keys_end: (!self.map.table().has_table_keys()).then_some(table_keys_end),
-            ..self
-        }
-    }
-
-    /// Keeps the rows outranked whose winner has expired and was removed. Rows with a `_seq` below
-    /// `from` are replaced before the change.
-    #[must_use]
-    pub fn after_expiry(self, from: i64) -> Self {
-        let ranked = Some(KeyMap::new(self.map.table(), from));
-        Self { ranked, ..self }
-    }
-
-    /// The map, which is of use only if keys are table-wide, and the outranked rows.
-    pub fn finish(self) -> (KeyMap, RowSet) {
-        (self.map, self.outranked.finish())
-    }
-}
-
-impl KeyReader for KeyRebuild {
-    /// Resets come first, then the other deletions, then the rows.
-    fn next_scan(&mut self) -> Option<KeyScan> {
-        self.is_collecting = self.ranked.is_some() && self.scans == 0 && !self.is_collecting;
-        if let Some(ranked) = self.ranked.as_ref().filter(|_| self.is_collecting) {
-            // `map` reads this scan too.
-            return Some(KeyScan {
-                from: ranked.first_seq(),
-                ..scan(&self.map, ScannedRows::NotOutranked)
-            });
-        }
-        self.scans += 1;
-        let rows = match self.scans {
-            1 | 2 => ScannedRows::Deletions,
-            3 if self.table_keys_end.is_none() || self.map.key_count() > 0 => self.rows.clone(),
-            _ => return None,
-        };
-        let mut scan = scan(&self.map, rows);
-        if let Some(index) = self.resumes {
-            scan.from = scan.from.max(RowSeq::end_of(index).0);
-        }
-        Some(scan)
-    }
-
-    fn add(&mut self, rows: Bytes) -> Result<()> {
-        if let Some(keys) = self.ranked.as_mut().filter(|_| self.is_collecting) {
-            visit_rows(&mut self.map, rows, &mut |_, scanned| {
-                keys.offer(&scanned.candidate);
-            })?;
-            return keys.spill(&self.space, true);
-        }
-        let (undone, outranked) = (&self.undone, &mut self.outranked);
-        let (number, end, ranked) = (self.scans, self.table_keys_end, self.ranked.as_ref());
-        visit_rows(&mut self.map, rows, &mut |map, scanned| {
-            let row = &scanned.candidate;
-            let next = undone.partition_point(|(_, end)| *end <= row.seq);
-            let is_undone = undone.get(next).is_some_and(|(start, _)| *start <= row.seq);
-            let competes = end.is_none() || !scanned.has_person;
-            let is_due = match (number, competes && row.is_deletion) {
-                (1, true) => map.is_reset(row),
-                (2, true) => !map.is_reset(row),
-                (number, is_competing_deletion) => number == 3 && !is_competing_deletion,
-            };
-            if is_undone || !is_due {
-                return;
-            }
-            let is_early = end.is_some_and(|end| row.seq < end);
-            let has_lost_winner = ranked.is_some_and(|keys| {
-                row.arrived() >= keys.first_seq() && keys.version_of(row.key).is_none()
-            });
-            let loser = if has_lost_winner {
-                Some(row.seq)
-            } else if competes {
-                map.offer(row)
-            } else {
-                (is_early && !row.is_deletion && map.outranks(row)).then_some(row.seq)
-            };
-            let marker = (competes && row.is_deletion).then_some(row.seq);
-            for seq in loser.into_iter().chain(marker) {
-                outranked.insert(seq);
-            }
-        })?;
-        // A new leader must not wait for a merge.
-        self.map.spill(&self.space, self.resumes.is_none())
+        ..KeyScan::new(map.table().clone(), map.first_seq(), rows)
     }
 }
 
@@ -277,7 +164,7 @@ impl KeyReader for ReplacedKeys {
     fn add(&mut self, rows: Bytes) -> Result<()> {
         let (new, before, resets_only) = (&mut self.new, self.before, self.scans == 1);
         let accounts = &mut self.accounts;
-        let keyless = visit_rows(&mut self.old, rows, &mut |old, scanned| {
+        let keyless = visit_rows(&mut self.old, rows, None, &mut |old, scanned| {
             let row = &scanned.candidate;
             match scanned.ids.filter(|_| row.seq < before) {
                 Some(ids) if resets_only => accounts.add_deletion(row, ids),
@@ -343,19 +230,13 @@ impl KeyReader for ErasedKeys {
             3 => (ScannedRows::All, 0),
             _ => return None,
         };
-        let table = self.keys.table().clone();
-        Some(KeyScan {
-            table,
-            from,
-            rows,
-            places: false,
-        })
+        Some(KeyScan::new(self.keys.table().clone(), from, rows))
     }
 
     fn add(&mut self, rows: Bytes) -> Result<()> {
         let (number, gone) = (self.scans, &mut self.gone);
         let (own, others) = (&mut self.own, &mut self.others);
-        visit_rows(&mut self.keys, rows, &mut |_, scanned| {
+        visit_rows(&mut self.keys, rows, None, &mut |_, scanned| {
             let row = &scanned.candidate;
             if number == 1 {
                 gone.insert(row.key, ());

@@ -10,7 +10,7 @@ use tagma_cells::row_reasons::invalid_value;
 use tagma_core::{
     Message, message,
     quality::Reason,
-    schema::{Name, TableSchema},
+    schema::{Name, NextFile, TableSchema},
 };
 
 use super::cleared::Cleared;
@@ -25,6 +25,8 @@ pub(super) struct Checks<'a> {
     /// The columns of the key of rows with one.
     key: Vec<(&'a Name, &'a ArrayRef)>,
     cleared: Option<Cleared<'a>>,
+    /// The time column, if a file replaces the rows of its dates.
+    range_time: Option<(&'a Name, &'a ArrayRef)>,
     /// Whether every row is fit, found column by column: hardly ever are rows to be asked.
     all_fit: bool,
 }
@@ -38,7 +40,13 @@ impl<'a> Checks<'a> {
         let is_whole = key.iter().all(|(_, column)| column.null_count() == 0);
         let cleared = Cleared::of(table, columns);
         let is_fit = is_whole && cleared.as_ref().is_none_or(Cleared::is_fit);
+        let is_range = matches!(table.next_file, Some(NextFile::Range { .. }));
+        let time = table
+            .time
+            .as_ref()
+            .filter(|_| is_range && table.parent.is_none());
         Self {
+            range_time: time.and_then(|name| Some((name, columns.column_by_name(name.as_str())?))),
             all_fit: is_fit && columns.columns().iter().all(has_only_good_values),
             columns,
             key,
@@ -54,6 +62,17 @@ impl<'a> Checks<'a> {
         let bad = bad_value(self.columns, row).map(|reason| (Reason::Value, reason));
         let bad = bad.or_else(|| Some((Reason::NoKey, self.missing(row)?)));
         bad.or_else(|| Some((Reason::Fields, self.cleared.as_ref()?.unfit(row)?)))
+    }
+
+    /// Why a row without a time is rejected: no corrected file would ever replace it.
+    pub(super) fn undated(&self, row: usize) -> Option<(Reason, Message)> {
+        let (name, _) = self.range_time.filter(|(_, times)| times.is_null(row))?;
+        let message = message!(
+            "row_no_time",
+            "time column `{column}` is empty",
+            column = name
+        );
+        Some((Reason::Value, message))
     }
 
     /// Why the row replaces nothing and is replaced by nothing, if so.

@@ -91,6 +91,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         suppressed: 0,
         suppressed_letters: Vec::new(),
         counts: None,
+        covers: None,
         bytes,
         copies: 1,
         raw: Arc::new(raw),

@@ -140,6 +140,8 @@ impl PlannedSearch {
                     from: self.from,
                     rows: ScannedRows::Planned { people, earliest },
                     places: false,
+                    columns: Vec::new(),
+                    within: None,
                 }),
                 table: table.clone(),
                 zone,

@@ -11,7 +11,7 @@ use arrow::{
 use tagma_cells::RowLimit;
 use tagma_core::{
     ErrorKind, ErrorReason, Message,
-    catalog::{Catalog, Producer, ProducerId, ROW_CHANGES_LEVEL},
+    catalog::{Catalog, Producer, ProducerId, ROW_CHANGES_LEVEL, SAFE_DEFAULTS_LEVEL},
     limits::{POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX},
     message,
     quality::{LoadCounts, Reason},
@@ -58,7 +58,10 @@ impl<'a> Preparer<'a> {
     /// # Errors
     /// As [`Preparer::prepare`].
     pub fn prepare_again(&self, write: PreparedWrite) -> Result<PreparedWrite> {
-        self.prepare_shared(write.raw)
+        Ok(PreparedWrite {
+            covers: write.covers,
+            ..self.prepare_shared(write.raw)?
+        })
     }
 
     fn prepare_shared(&self, raw: Arc<RawWrite>) -> Result<PreparedWrite> {
@@ -95,6 +98,7 @@ impl<'a> Preparer<'a> {
             suppressed_letters: Vec::new(),
             account_type: None,
             counts: None,
+            covers: None,
             bytes,
             copies,
             raw,
@@ -127,6 +131,7 @@ impl<'a> Preparer<'a> {
         let capacity = rows.num_rows() * identifier_columns.len();
         write.identifiers.reserve(capacity);
         let checks = Checks::of(&table, columns);
+        let needs_times = self.catalog.level >= SAFE_DEFAULTS_LEVEL;
         let mut counts = Vec::with_capacity(rows.num_rows());
         let mut tally = Tally::new(identifier_columns.len());
         for (row, number) in numbers.into_iter().enumerate() {
@@ -136,6 +141,9 @@ impl<'a> Preparer<'a> {
                 // It deletes the key whoever has it, so its identifiers are ignored.
                 None if deleted.get(row) == Some(&true) && table.has_table_keys() => {
                     deletions::check_table_wide(write, columns, row)
+                }
+                None if let Some(reason) = checks.undated(row).filter(|_| needs_times) => {
+                    Err(reason)
                 }
                 None if is_child => child_rows::check_parent_key(&table, columns, row),
                 None if identify(row, &identifier_columns, &mut write.identifiers, &mut tally) => {
@@ -394,7 +402,7 @@ fn identify(
 }
 
 /// The zone of the table's timestamps without offset: its own, else the cluster's.
-pub(super) fn table_zone(catalog: &Catalog, table: &TableSchema) -> Result<Zone> {
+pub(crate) fn table_zone(catalog: &Catalog, table: &TableSchema) -> Result<Zone> {
     let cluster = catalog.cluster.as_ref();
     let cluster = cluster.map(|cluster| cluster.zone.as_str());
     let name = table.timezone.as_deref().or(cluster).unwrap_or("UTC");

@@ -17,7 +17,7 @@ use tagma_core::{
 use tagma_identity::{HashKey, RecordIdentifier};
 
 use super::{dead_letter_rows::ReplayedLetters, dead_row::DeadRow, single_rows::SingleRow};
-use crate::{Error, Result};
+use crate::{Covers, Error, Result};
 
 /// A client's request as it came.
 #[derive(Debug)]
@@ -141,6 +141,8 @@ pub struct PreparedWrite {
     pub(crate) key: HashKey,
     /// The time zone of the table's dates.
     pub(crate) zone: Zone,
+    /// For replayed dead letters, the coverages of the table, which may hide some of them.
+    pub covers: Option<Arc<Covers>>,
 }
 
 impl PreparedWrite {
@@ -187,6 +189,15 @@ impl PreparedWrite {
     /// their source.
     pub(crate) fn letters(&self) -> Option<&ReplayedLetters> {
         self.raw.letters.as_ref()
+    }
+
+    /// Whether a later load covers each row; empty unless the rows are replayed dead letters.
+    pub(crate) fn covered_letters(&self) -> Result<Vec<bool>> {
+        let Some(covers) = self.covers.as_ref().filter(|_| self.letters().is_some()) else {
+            return Ok(Vec::new());
+        };
+        let seqs = Vec::from_iter(self.source_rows.iter().map(|seq| seq.cast_signed()));
+        covers.hides(&self.columns, &seqs)
     }
 
     /// The OneID of each row, if the rows are addressed by OneID and not resolved.

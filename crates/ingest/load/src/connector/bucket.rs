@@ -40,6 +40,9 @@ use crate::{
     table::next_file::replaces_part,
 };
 
+/// The maximum number of objects that are downloaded and loaded together.
+const PARTS_MAX: usize = 1_000;
+
 /// When objects that need no more work were modified, by URL and size.
 pub(super) type SeenObjects = BTreeMap<(String, u64), i64>;
 
@@ -261,17 +264,27 @@ impl BucketSource {
             .update(|status| (status.backlog, status.held_deletions) = (Some(backlog), 0));
         let is_restart = self.replace && seen.is_empty() && request.reloads_after.is_none();
         let synced = job.synced.filter(|_| is_restart);
-        for object in new {
+        let catalog = job.host.catalog();
+        let table = catalog.table_at(job.document.table.as_str(), catalog.applied);
+        let has_parts = table.is_some_and(replaces_part);
+        let groups =
+            new.chunk_by(|one, next| has_parts && found.were_written_together(&one.0, &next.0));
+        for objects in groups.flat_map(|group| group.chunks(PARTS_MAX)) {
+            let first = objects[0];
             // An earlier job has seen this dump. If it was a copy, it left no load of its own.
-            let was_seen = synced.is_some_and(|at| found.modified[&object.0] <= at);
-            match load_object(job, &options, &found, object, &loads, was_seen).await {
+            let was_seen = synced.is_some_and(|at| found.modified[&first.0] <= at);
+            match load_objects(job, &options, &found, objects, &loads, was_seen).await {
                 Err(error) if state_after(&error) == ConnectorState::Retrying => return Err(error),
                 Err(error) => first_error = first_error.or(Some(reworded(&error))),
                 Ok(outcome) => {
-                    if !report(job, &identity(object).0, &outcome, &mut warnings) {
-                        seen.insert(identity(object), found.modified[&object.0]);
+                    if !report(job, &identity(first).0, &outcome, &mut warnings) {
+                        seen.extend(
+                            objects
+                                .iter()
+                                .map(|one| (identity(one), found.modified[&one.0])),
+                        );
                     }
-                    backlog -= 1;
+                    backlog -= objects.len() as u64;
                     job.monitor.update(|status| {
                         (status.state, status.backlog) = (ConnectorState::Running, Some(backlog));
                     });
@@ -372,6 +385,10 @@ impl TableLoads {
             if load.finished && load.file.starts_with(prefix) && load.producer > last.0 {
                 last = (load.producer, Some((load.content.clone(), is_pending)));
             }
+            if is_live && load.finished && load.awaits_cover {
+                // Loading its object again completes the replacement.
+                continue;
+            }
             if load.finished {
                 *loads
                     .is_loaded
@@ -452,33 +469,35 @@ fn reworded(failure: &Failure) -> Failure {
     Failure::local(failure.kind(), message)
 }
 
-/// If it `was_seen`, an object with the content of one of the last dumps is not loaded.
-async fn load_object(
+/// Loads objects as the files of one command. If it `was_seen`, a single object with the content of
+/// one of the last dumps is not loaded.
+async fn load_objects(
     job: &ConnectorJob,
     options: &LoadOptions,
     found: &FoundObjects,
-    object: &(String, u64),
+    objects: &[&(String, u64)],
     loads: &TableLoads,
     was_seen: bool,
 ) -> Result<LoadOutcome, Failure> {
-    let (key, bytes) = object;
-    let url = format!("{}/{key}", found.root);
-    if let Some(load) = (loads.partial)
-        .iter()
-        .find(|load| load.file == url && load.file_bytes != *bytes)
-    {
-        return Err(replaced(load));
-    }
-    let is_known = loads.state_of(&(url.clone(), *bytes)).is_some()
-        || loads.partial.iter().any(|load| load.file == url);
     let mut copies = Copies::default();
-    let copy = copies
-        .fetch(&found.store, key, *bytes, &Progress::hidden())
-        .await;
-    let files = [NamedFile {
-        content: copy.map_err(|error| error.into_failure(&url))?,
-        name: url.into(),
-    }];
+    let mut files = Vec::new();
+    let mut is_known = false;
+    for (key, bytes) in objects {
+        let url = format!("{}/{key}", found.root);
+        let mut partial = loads.partial.iter().filter(|load| load.file == url);
+        is_known |=
+            loads.state_of(&(url.clone(), *bytes)).is_some() || partial.clone().next().is_some();
+        if let Some(load) = partial.find(|load| load.file_bytes != *bytes) {
+            return Err(replaced(load));
+        }
+        let copy = copies
+            .fetch(&found.store, key, *bytes, &Progress::hidden())
+            .await;
+        files.push(NamedFile {
+            content: copy.map_err(|error| error.into_failure(&url))?,
+            name: url.into(),
+        });
+    }
     if was_seen && !is_known && !loads.last_dumps.is_empty() {
         let content = content_digest(&job.session(), &files[0], options).await?;
         if content.is_some_and(|content| loads.last_dumps.contains(&content)) {

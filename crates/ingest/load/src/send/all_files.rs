@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use arrow::array::RecordBatch;
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::Failure;
 use tagma_core::{
@@ -19,7 +18,7 @@ use super::{
     load_files::{Run, Scanned},
     members::ExtraNumbers,
     merges::merges_landed,
-    next_file::is_range,
+    next_file::is_compared,
     one_file::{OneFile, refuse_beside_broken},
     waiting::WaitingChildren,
 };
@@ -123,7 +122,7 @@ impl Run<'_> {
         let mut repeats = BTreeMap::new();
         for (file, plan) in planned {
             if checks.finds_repeats(table) && !accepted.is_empty() {
-                self.send(&std::mem::take(&mut accepted), target, &[])
+                self.send(&std::mem::take(&mut accepted), target, false)
                     .await?;
             }
             match self.inspect_rows(&mut checks, file, plan, table).await {
@@ -148,10 +147,10 @@ impl Run<'_> {
                 }
             }
         }
-        if is_range(self.options, table) {
-            self.send_ranges(&accepted, target).await?;
+        if is_compared(self.options, table) && !accepted.is_empty() {
+            self.send_exports(&accepted, target).await?;
         } else if !accepted.is_empty() {
-            self.send(&accepted, target, &[]).await?;
+            self.send(&accepted, target, false).await?;
         }
         for load in &mut self.done.loads {
             let report = repeats.remove(&load.file).unwrap_or_default();
@@ -189,12 +188,12 @@ impl Run<'_> {
         Ok((mappings, earlier))
     }
 
-    /// `markers` are the deletions that follow the rows of a single file.
+    /// With `covers`, the files are one export, which will replace a part of the table.
     pub(super) async fn send(
         &mut self,
         planned: &[(&Scanned, FilePlan)],
         target: &Target,
-        markers: &[RecordBatch],
+        covers: bool,
     ) -> Result<(), Failure> {
         let (mappings, earlier) = self.identify(planned, target).await?;
         self.session.progress.expect(
@@ -216,7 +215,7 @@ impl Run<'_> {
                     scan: &next.scan,
                     earlier: &earlier,
                     mapping: mappings[position].clone(),
-                    markers,
+                    covers,
                     reading: next.reading,
                     turn: turns.of(position, opens_after),
                 };

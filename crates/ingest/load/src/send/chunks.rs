@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
-use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use arrow::datatypes::SchemaRef;
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::{Connection, Failure, Progress, thousands};
 use tagma_core::{ErrorKind, ErrorReason, schema::TableSchema};
@@ -63,9 +63,7 @@ pub(crate) struct SendRequest<'a> {
     pub(crate) plan: &'a FilePlan,
     /// The first columns of `plan`, which its profile describes.
     pub(super) profiled: &'a FilePlan,
-    /// The deletions that follow the file's rows, without those that the load has already sent.
-    pub(super) markers: &'a [RecordBatch],
-    /// Whether the user has confirmed those deletions.
+    /// Whether the user has confirmed the deletion of the rows that the file lacks.
     pub(super) confirms_deletions: bool,
     pub(crate) table: &'a TableSchema,
     /// Where nulls take away what earlier rows gave.
@@ -120,8 +118,6 @@ impl SendRequest<'_> {
             file: self.source.path.clone(),
             schema: chunk::arrow_schema(self.plan),
             profiler: FileProfiler::new(self.profiled, self.table),
-            markers: self.markers.to_vec(),
-            file_rows: self.rows,
             clears: self.clears.clone(),
             taken: load.rows + load.rejected,
             progress: self.progress.clone(),
@@ -215,7 +211,6 @@ impl SendRequest<'_> {
     fn interrupted(&self, row: u64) -> Failure {
         let at = match row {
             0 => "before any new rows were loaded".to_owned(),
-            row if row > self.rows => "while deleting the rows that it lacks".to_owned(),
             row => format!("after row {} of {}", thousands(row), thousands(self.rows)),
         };
         Failure::Interrupted(format!(
@@ -244,8 +239,6 @@ struct Reader {
     file: PathBuf,
     schema: SchemaRef,
     profiler: FileProfiler,
-    markers: Vec<RecordBatch>,
-    file_rows: u64,
     clears: Option<Clears>,
     /// Rows of the file that were taken already, wrong ones included: these are not sent.
     taken: u64,
@@ -287,32 +280,8 @@ impl Reader {
                 }
             }
         }
-        for chunk in marker_chunks(&self.markers, self.taken.max(self.file_rows)) {
-            if sender.blocking_send(chunk).is_err() {
-                break;
-            }
-        }
         Ok(self.profiler.finish())
     }
-}
-
-/// The requests of deletions, which are numbered as if they were rows after `last_row`.
-fn marker_chunks(markers: &[RecordBatch], mut last_row: u64) -> Vec<Chunk> {
-    let mut chunks = Vec::new();
-    for batch in markers {
-        for start in (0..batch.num_rows()).step_by(chunk::ROWS_PER_CHUNK) {
-            let rows = (batch.num_rows() - start).min(chunk::ROWS_PER_CHUNK);
-            chunks.push(Chunk {
-                first_row: last_row + 1,
-                rows: rows as u64,
-                rows_ipc: chunk::stream(&batch.slice(start, rows)),
-                source_rows: Vec::new(),
-                rejected: Vec::new(),
-            });
-            last_row += rows as u64;
-        }
-    }
-    chunks
 }
 
 /// Sends one request until it is taken.

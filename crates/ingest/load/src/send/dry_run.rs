@@ -12,7 +12,7 @@ use tagma_proto::pb::ingest::v1::RangeChange;
 
 use super::{
     load_files::{Run, Scanned},
-    next_file::{TableHistory, is_complete_list, is_range},
+    next_file::{TableHistory, is_compared, is_complete_list},
     range::combined,
     sample::Batches,
 };
@@ -31,7 +31,7 @@ const IPC_BYTES_MAX: usize = 3 * 1024 * 1024;
 /// What a load would send. Files that are already loaded contribute nothing.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PlannedRows {
-    /// The valid rows and the deletions of a range, as an Arrow IPC stream. Empty: there are none.
+    /// The valid rows, as an Arrow IPC stream. Empty: there are none.
     /// `None`: they exceed 3 MiB.
     pub rows_ipc: Option<Vec<u8>>,
     /// The number of valid rows in the files.
@@ -40,7 +40,9 @@ pub struct PlannedRows {
     pub rejected: u64,
     /// Whether the rows would become the table's whole contents.
     pub replaces: bool,
-    /// What the files would replace in a range table. Each is compared with the table as it is now.
+    /// Whether they would replace the dates or the orders that they have.
+    pub covers: bool,
+    /// What the files would replace. Each export is compared with the table as it is now.
     /// Also the hold of an older complete list.
     pub range: Option<RangeChange>,
     /// Whether the load would create the table.
@@ -98,7 +100,9 @@ impl Run<'_> {
             is_new_table: known.is_none(),
             ..PlannedRows::default()
         };
-        let mut history = None;
+        let compares = known
+            .as_ref()
+            .is_some_and(|target| is_compared(options, &target.table));
         if let Some(target) = known.as_ref().filter(|_| options.mode == LoadMode::Add) {
             let read = TableHistory::read(connection, &options.table).await?;
             let is_new = |file: &Scanned| read.completed(&file.scan).is_none();
@@ -109,7 +113,6 @@ impl Run<'_> {
                 files.retain(is_new);
             }
             self.check_missing(&files, &target.table).await?;
-            history = is_range(options, &target.table).then_some(read);
         }
         if files.is_empty() {
             return Ok(planned);
@@ -120,6 +123,7 @@ impl Run<'_> {
         let secret = target::row_key_secret(connection, &table).await?;
         let mut collected = CollectedRows::default();
         let mut checks = self.row_checks(&files, &table).await?;
+        let mut plans = Vec::new();
         for file in &files {
             let mut plan = plan::plan(&file.scan, options, &table, zone)?;
             plan.row_key_secret.clone_from(&secret);
@@ -129,20 +133,23 @@ impl Run<'_> {
             let (read, rejected) = reading.await?;
             collected = read;
             planned.rejected += rejected;
-            let Some(history) = &history else {
-                continue;
-            };
-            let range = self
-                .plan_range(&(file, plan), &table, zone, history)
-                .await?;
-            for markers in range.markers {
-                collected.keep(markers);
+            plans.push((file, plan));
+        }
+        if compares && let Some(mut exports) = self.exports(&plans, &table).await? {
+            while let Some(export) = self.plan_export(&mut exports).await? {
+                planned.covers |= export.covers;
+                let Some(change) = export.change else {
+                    continue;
+                };
+                if !change.held.is_empty() {
+                    planned.range = Some(change);
+                    break;
+                }
+                planned.range = Some(combined(planned.range.take(), change));
             }
-            if !range.change.held.is_empty() {
-                planned.range = Some(range.change);
-                break;
-            }
-            planned.range = Some(combined(planned.range.take(), range.change));
+        }
+        if let Some(failed) = self.done.failed.first() {
+            return Err(failed.failure.clone());
         }
         planned.rows = collected.rows;
         planned.rows_ipc = collected.encode();

@@ -19,7 +19,7 @@ mod older_list;
 mod omitted;
 pub(super) mod one_file;
 pub(crate) mod quarantined;
-mod range;
+pub(super) mod range;
 mod reused_keys;
 pub(super) mod row_check;
 pub(super) mod row_sample;

@@ -17,7 +17,6 @@ use super::{
 use crate::{
     LoadEvent, LoadMode, LoadOptions, LoadReport,
     read::{partition::partition_path, scan::Scan},
-    table::next_file::replaces_part,
     table_loads,
 };
 
@@ -34,14 +33,23 @@ pub(super) fn is_complete_list(options: &LoadOptions, table: &TableSchema) -> bo
     follows_table(options) && table.next_file == Some(NextFile::Complete)
 }
 
-/// Whether each file replaces a range of dates in `table`, or the rows of its parents.
-pub(super) fn is_range(options: &LoadOptions, table: &TableSchema) -> bool {
-    follows_table(options) && replaces_part(table)
+/// Whether the server decides what the files replace in `table`, and whether they are too old.
+pub(super) fn is_compared(options: &LoadOptions, table: &TableSchema) -> bool {
+    let has_parts = matches!(
+        table.next_file,
+        Some(NextFile::Range { .. } | NextFile::Changes)
+    );
+    follows_table(options) && has_parts && table.has_table_keys()
 }
 
 /// Whether the modification times of a table's files show which export is older.
 pub(super) fn compares_file_times(table: &TableSchema) -> bool {
-    table.next_file == Some(NextFile::Complete) || (table.parent.is_some() && replaces_part(table))
+    match table.next_file {
+        Some(NextFile::Complete) => true,
+        Some(NextFile::Changes) => table.has_table_keys() && table.version.is_none(),
+        Some(NextFile::Range { .. }) => table.parent.is_some(),
+        None => false,
+    }
 }
 
 /// The error for a caller who may only add rows.
@@ -152,9 +160,27 @@ impl TableHistory {
 
     /// Whether the table's last load is an interrupted one of this file.
     pub(super) fn is_resumed(&self, scan: &Scan) -> bool {
+        self.resumed(scan).is_some()
+    }
+
+    /// The interrupted load of a file, if it is the table's last.
+    pub(super) fn resumed(&self, scan: &Scan) -> Option<&Load> {
         let last = self.loads.iter().map(|load| load.last_log_index).max();
         self.newest(scan)
-            .is_some_and(|load| !load.finished && Some(load.last_log_index) == last)
+            .filter(|load| !load.finished && Some(load.last_log_index) == last)
+    }
+
+    /// Whether no export has been completed since `load` began.
+    pub(super) fn is_unfinished_since(&self, load: &Load) -> bool {
+        let mut later = self
+            .loads
+            .iter()
+            .filter(|one| one.last_log_index >= load.first_log_index);
+        later.all(|one| one.awaits_cover)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.loads.is_empty()
     }
 }
 
@@ -187,8 +213,8 @@ impl Run<'_> {
     }
 }
 
-/// The rows of a load without the deletions that followed those of its file.
-pub(super) fn file_rows(load: &Load, scan: &Scan) -> u64 {
+/// The rows of a load, without the deletions that version 0.5.0 added to those of its file.
+fn file_rows(load: &Load, scan: &Scan) -> u64 {
     let dropped = load.rejected + load.suppressed;
     load.rows.min(scan.rows.saturating_sub(dropped))
 }

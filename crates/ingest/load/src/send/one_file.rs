@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use arrow::array::RecordBatch;
 use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
     Diagnostic, ErrorKind,
@@ -16,7 +15,6 @@ use super::{
     deletions::DeletionChunks,
     earlier::{EarlierLoads, advice, is_plain},
     file_order::FileTurn,
-    next_file::{file_rows, is_range},
     waiting::guests_hint,
 };
 use crate::{
@@ -50,8 +48,8 @@ pub(crate) struct OneFile<'a> {
     pub(super) earlier: &'a EarlierLoads,
     /// With its content, this identifies the load.
     pub(super) mapping: String,
-    /// The deletions that follow its rows.
-    pub(super) markers: &'a [RecordBatch],
+    /// Whether it will replace a part of the table.
+    pub(super) covers: bool,
     /// How long the first pass took.
     pub(crate) reading: Duration,
     /// When it may do what.
@@ -123,8 +121,8 @@ impl OneFile<'_> {
             source,
             plan,
             profiled: own_columns.as_ref().unwrap_or(plan),
-            markers: self.markers,
-            confirms_deletions: self.options.allow_deletions && is_range(self.options, table),
+
+            confirms_deletions: self.options.allow_deletions && self.covers,
             table,
             clears: self.options.null_clears.then(|| Clears::of(plan, table)),
             is_profiled: mode != LoadMode::Delete,
@@ -141,9 +139,6 @@ impl OneFile<'_> {
             advice: earlier.map(advice),
             ..self.report(&load, false, begin)
         };
-        if is_range(self.options, table) {
-            report.rows = file_rows(&load, self.scan);
-        }
         super::expired::add_note(&mut report, table, done.quality.as_ref());
         Ok(LoadedFile {
             report,
@@ -167,6 +162,7 @@ impl OneFile<'_> {
             file: self.scan.file.display().to_string(),
             file_bytes: self.scan.bytes,
             has_valid_row_keys: true,
+            covers: self.covers,
         };
         let opened = self.session.connection.open_load(request).await?.load;
         let load =

@@ -151,10 +151,11 @@ pub(super) fn completed(options: &LoadOptions) -> LoadOptions {
     options
 }
 
-/// The key scope of a new table, if its `next_file` or its computed key decides that.
+/// The key scope of a new table, if its `next_file`, its computed key or its guests decide that.
 pub(super) fn implied_key_scope(options: &LoadOptions) -> Option<KeyScope> {
     let is_range = matches!(options.next_file, Some(NextFile::Range { .. }));
-    let is_implied = is_range || options.key == [row_key_name()];
+    // Without table-wide keys, an order that a guest claims would count twice.
+    let is_implied = is_range || options.key == [row_key_name()] || !options.guests_by.is_empty();
     let applies = is_implied && options.kind == Some(TableKind::Keyed);
     applies.then(|| options.key_scope.unwrap_or(KeyScope::Table))
 }

@@ -15,6 +15,7 @@ mod preview;
 mod properties;
 mod propose;
 pub(crate) mod questions;
+mod returns;
 mod sample;
 mod source;
 mod statuses;

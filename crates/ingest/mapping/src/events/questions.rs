@@ -11,7 +11,8 @@ use tagma_core::{
 
 /// The topics of all questions about a purchase. The rows decide which of them are asked.
 const PURCHASE_TOPICS: &str = "event time order status paid cancelled stored_value \
-    amount refunds lines line_refunds line_status line_amount cents price add of card_payments";
+    amount refunds original lines line_refunds line_status line_amount cents price \
+    add of card_payments";
 /// The topics of the questions about other events.
 pub(super) const CONCEPT_TOPICS: &str = "kind event_time event_status event_amount";
 
@@ -78,8 +79,8 @@ impl Questionnaire<'_> {
     pub(crate) fn finish(self) -> Result<Vec<Question>> {
         let is_asked = |key: &String| {
             // Another answer can make these questions unnecessary.
-            let topics = "refunds paid cancelled price stored_value card_payments event_time \
-                event_status event_amount";
+            let topics = "refunds original paid cancelled price stored_value card_payments \
+                          event_time event_status event_amount";
             let parts = key.rsplit_once('.');
             let parts = parts.filter(|(_, topic)| topics.split(' ').any(|one| one == *topic));
             let table = parts.map(|(table, _)| table);

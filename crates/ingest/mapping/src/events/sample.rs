@@ -70,6 +70,15 @@ impl Sample {
         self.columns.get(column)?[row].as_deref()
     }
 
+    /// The positions of all rows, including those that are no purchases.
+    pub(super) fn all_rows(&self) -> std::ops::Range<usize> {
+        0..self.people.len()
+    }
+
+    pub(super) fn person(&self, row: usize) -> Option<&str> {
+        self.people[row].as_deref()
+    }
+
     /// 0 for NULL.
     pub(super) fn number(&self, column: &Name, row: usize) -> f64 {
         let number = self.text(column, row).and_then(|text| text.parse().ok());

@@ -534,6 +534,7 @@ impl<'a> SourceDraft<'a, '_> {
         if !self.conditions.is_empty() {
             self.source.filter = Some(expression(&self.conditions.join(" AND "))?);
         }
+        self.link_returns()?;
         let mut properties = Vec::from_iter(data_columns(self.table).map(|one| one.name.clone()));
         properties
             .retain(|name| !(self.used.contains(&name) || self.source.occurrence.contains(name)));

@@ -222,7 +222,7 @@ fn guests_by(loaded: &LoadedTable<'_>) -> Vec<Name> {
         return Vec::new();
     }
     match orders::order_number(source).map(|number| source.fields[number].name) {
-        Some(number) if table.key.is_empty() || table.key.contains(number) => vec![number.clone()],
+        Some(number) if table.stores(number) => vec![number.clone()],
         // Without an order number, the purchase groups lines by their time.
         None if table.key.is_empty() => Vec::from_iter(table.time.clone()),
         _ => table.key.clone(),

@@ -3,7 +3,7 @@
 //! It needs no schemas, so it also works for stored SQL whose tables have changed. All entry points
 //! need the same stack as [`crate::guard::check_text`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sqlparser::ast::{
     BinaryOperator, Distinct, ExcludeSelectItem, Expr, Function, FunctionArgumentClause,
@@ -61,6 +61,9 @@ pub(crate) fn summarize_query(query: &mut Query) -> SqlSummary {
         collector.step(step);
         Ok(())
     });
+    let is_renamed = |name: &Name| collector.renames_order_amount(name);
+    let sums_alias = collector.summary.summed_columns.iter().any(is_renamed);
+    collector.summary.sums_order_amount |= sums_alias;
     collector.summary.sums_order_amount &= !collector.is_reduced;
     collector.summary.key_columns = collector.keys.finish(&collector.summary.selected_columns);
     match walked {
@@ -86,6 +89,12 @@ struct Collector {
     reductions: Vec<bool>,
     /// Whether any `SELECT` does, or lines are numbered to keep one per order.
     is_reduced: bool,
+    /// For each alias, the columns that a sum of it adds up.
+    summands: BTreeMap<Name, BTreeSet<Name>>,
+    /// The address of each selected expression that has an alias.
+    aliased: BTreeMap<usize, Name>,
+    /// For each enclosing query and expression, the alias whose sum would add up its operands.
+    in_alias: Vec<Option<Name>>,
 }
 
 fn address<T>(node: &T) -> usize {
@@ -121,6 +130,7 @@ impl Collector {
             Step::Leave(Node::Expr(_) | Node::Query(_)) => {
                 self.in_criterion.pop();
                 self.in_sum.pop();
+                self.in_alias.pop();
             }
             Step::Leave(Node::Select(_)) => self.is_reduced |= self.reductions.pop() == Some(true),
             _ => {}
@@ -130,6 +140,7 @@ impl Collector {
     fn enter_query(&mut self, query: &Query) {
         self.in_criterion.push(false);
         self.in_sum.push(false);
+        self.in_alias.push(None);
         if let Some(order) = &query.order_by
             && let OrderByKind::Expressions(keys) = &order.kind
         {
@@ -164,7 +175,15 @@ impl Collector {
             self.add_joins(from);
         }
         self.summary.reads_unnamed_columns |= select.projection.is_empty();
+        // A grouped or distinct `SELECT` may return each order once.
+        let is_of_lines = select.distinct.is_none() && !is_grouped(select);
         for item in &select.projection {
+            if let SelectItem::ExprWithAlias { expr, alias } = item
+                && is_of_lines
+            {
+                self.aliased
+                    .extend(name_of(alias).map(|name| (address(expr), name)));
+            }
             if let SelectItem::Wildcard(options) | SelectItem::QualifiedWildcard(_, options) = item
             {
                 self.add_wildcard(options);
@@ -178,6 +197,15 @@ impl Collector {
         self.in_criterion.push(in_criterion);
         let is_summed = !is_criterion && self.in_sum.last() == Some(&true);
         self.in_sum.push(sums_operands(expr, is_summed));
+        let outer = self
+            .in_alias
+            .last()
+            .cloned()
+            .flatten()
+            .filter(|_| !is_criterion);
+        let alias = self.aliased.remove(&address::<Expr>(expr)).or(outer);
+        self.in_alias
+            .push(alias.clone().filter(|_| sums_operands(expr, true)));
         self.summary.time = self.summary.time.join(time_use(expr));
         self.summary
             .strings
@@ -199,11 +227,28 @@ impl Collector {
             if is_summed {
                 self.summary.summed_columns.insert(name.clone());
             }
+            if let Some(alias) = &alias {
+                self.summands
+                    .entry(alias.clone())
+                    .or_default()
+                    .insert(name.clone());
+            }
             if !in_criterion {
                 self.summary.selected_columns.insert(name.clone());
             }
             self.summary.columns.insert(name);
         }
+    }
+
+    /// Whether a sum of the alias `name` adds up `order_amount`, directly or through other aliases.
+    fn renames_order_amount(&self, name: &Name) -> bool {
+        let mut seen = BTreeSet::new();
+        let mut open = vec![name];
+        while let Some(alias) = open.pop() {
+            let columns = self.summands.get(alias).into_iter().flatten();
+            open.extend(columns.filter(|column| seen.insert(column.as_str())));
+        }
+        seen.contains(ORDER_AMOUNT)
     }
 
     fn enter_call(&mut self, function: &Function) {
@@ -305,15 +350,18 @@ fn sums_operands(expr: &Expr, is_summed: bool) -> bool {
     }
 }
 
+fn is_grouped(select: &Select) -> bool {
+    !matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.is_empty())
+}
+
 /// Whether `select` may return one row per order, judged by the names of its columns.
 fn reduces_to_orders(select: &Select) -> bool {
-    let is_plain = matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.is_empty());
     let mut names = select.projection.iter().filter_map(|item| match item {
         SelectItem::UnnamedExpr(expr) => column_of(expr),
         SelectItem::ExprWithAlias { alias, .. } => Some(normalized(alias)),
         _wildcard => Some(OCCURRENCE.to_owned()),
     });
-    (!is_plain || select.distinct.is_some())
+    (is_grouped(select) || select.distinct.is_some())
         && names.any(|name| name == OCCURRENCE || name == ORDER_AMOUNT)
 }
 

@@ -4,11 +4,15 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, BooleanArray, RecordBatch};
-use arrow::compute::filter_record_batch;
+use arrow::compute::kernels::cmp::{gt_eq, lt_eq};
+use arrow::compute::{and, filter_record_batch};
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, SortField};
+use datafusion::common::{Column, ScalarValue};
+use datafusion::logical_expr::{Expr, lit};
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
+use tagma_core::Value;
 use tagma_core::id::Owners;
 use tagma_core::row_changes::{HiddenAt, HiddenRows, IS_DELETION, KeyScan, RowSet, ScannedRows};
 use tagma_core::schema::{ARRIVAL, TableKind, TableSchema};
@@ -19,7 +23,7 @@ use super::error::Error;
 use super::shard_table::ShardTable;
 use super::superseded::origins;
 use super::table_at::TableAt;
-use crate::arrow_types::{IDS, ONEID, ORIGIN, SEQ};
+use crate::arrow_types::{IDS, ONEID, ORIGIN, SEQ, UTC};
 use crate::columns::numbers;
 use crate::runtime::SqlRuntime;
 
@@ -83,7 +87,7 @@ pub fn scan_keys(
     let mut columns = vec![ONEID.to_owned(), SEQ.to_owned()];
     let ranking = scan.table.key.iter().chain(scan.table.rank_column());
     let time = scan.table.time.iter().filter(|_| scan.places);
-    for name in ranking.chain(time) {
+    for name in ranking.chain(time).chain(&scan.columns) {
         if !columns.iter().any(|known| known == name.as_str()) {
             columns.push(name.to_string());
         }
@@ -94,7 +98,15 @@ pub fn scan_keys(
     columns.extend(needs_identifiers.then(|| IDS.to_owned()));
     let names = Vec::from_iter(columns.iter().map(String::as_str));
     let zone = table.zone;
-    let parts = ShardTable::new(table, zone).streams(&scan_context(runtime), &names, &[])?;
+    let bounds = scan.within.as_ref().map(|within| {
+        let column = || Expr::Column(Column::new_unqualified(within.column.as_str()));
+        [
+            column().gt_eq(lit(bound(&within.min))),
+            column().lt_eq(lit(bound(&within.max))),
+        ]
+    });
+    let filters = Vec::from_iter(bounds.into_iter().flatten());
+    let parts = ShardTable::new(table, zone).streams(&scan_context(runtime), &names, &filters)?;
     let filter = KeyFilter {
         scan,
         columns,
@@ -140,7 +152,13 @@ impl KeyFilter {
         }
         columns.push((IS_DELETION, Arc::new(BooleanArray::from(is_deletion))));
         let rows = RecordBatch::try_from_iter(columns)?;
-        filter_record_batch(&rows, &BooleanArray::from(wanted))
+        let mut wanted = BooleanArray::from(wanted);
+        if let Some(within) = &self.scan.within {
+            let values = column(&rows, within.column.as_str())?;
+            wanted = and(&wanted, &gt_eq(&values, &bound(&within.min).to_scalar()?)?)?;
+            wanted = and(&wanted, &lt_eq(&values, &bound(&within.max).to_scalar()?)?)?;
+        }
+        filter_record_batch(&rows, &wanted)
     }
 
     /// Omits erased rows, or under table-wide keys turns them into deletions, so that they still
@@ -191,6 +209,16 @@ impl KeyFilter {
             hasher.finish().is_multiple_of(one_in)
         });
         Ok(sampled.collect())
+    }
+}
+
+/// A bound of a scan, in the stored type of its column.
+fn bound(value: &Value) -> ScalarValue {
+    match value {
+        Value::Int(number) => ScalarValue::Int64(i64::try_from(*number).ok()),
+        Value::Date(day) => ScalarValue::Date32(Some(*day)),
+        Value::Timestamp(time) => ScalarValue::TimestampMicrosecond(Some(*time), Some(UTC.into())),
+        other => ScalarValue::Utf8(Some(other.to_text())),
     }
 }
 

@@ -77,6 +77,7 @@ pub(crate) use self::exposure::{How, labelled, midnights};
 pub(crate) use self::feed::slice_bytes;
 pub use self::key_scan::scan_keys;
 pub(crate) use self::merge::sort_order;
+pub use self::orders::order_hashes;
 pub use self::people::{PEOPLE, PeopleSource, PeopleTable, TagReader};
 pub(crate) use self::predicate::rows_within;
 pub use self::related_scan::scan_related;

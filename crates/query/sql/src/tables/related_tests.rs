@@ -364,6 +364,8 @@ fn a_child_of_an_erased_person_keeps_its_key_until_the_purge() {
                 from: 0,
                 rows,
                 places: false,
+                columns: Vec::new(),
+                within: None,
             };
             let found = read(scan_keys(&world.runtime, at.clone(), scan).expect("opens"));
             assert_eq!(values(&found, "id"), [0, 1, 2]);
@@ -384,6 +386,8 @@ fn key_scans_include_rows_without_a_person() {
         from: 0,
         rows: ScannedRows::All,
         places: true,
+        columns: Vec::new(),
+        within: None,
     };
     let found = read(scan_keys(&world.runtime, at, scan).expect("opens"));
     assert_eq!(values(&found, "id"), Vec::from_iter(0..30));

@@ -137,7 +137,13 @@ impl Catalog {
             self.check_child(index, &table.name)?;
         }
         for event in &documents.business_events {
-            let change = replace(&mut self.business_events, index, &event.name, event);
+            let is_match =
+                documents.rederived_tags.is_empty() && self.store_matched_orders(index, event);
+            let change = if is_match {
+                ChangeKind::Unchanged
+            } else {
+                replace(&mut self.business_events, index, &event.name, event)
+            };
             changes.push(changed("business_event", &event.name, change));
         }
         for metric in &documents.metrics {

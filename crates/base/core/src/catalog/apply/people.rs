@@ -210,7 +210,7 @@ fn told(index: LogIndex, operation: &PeopleOperation) -> Outcome {
         PeopleOperation::Release | PeopleOperation::Retract { .. } => (None, None),
         PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_) => (None, None),
         PeopleOperation::TrashTable(_) | PeopleOperation::RestoreTable(_) => (None, None),
-        PeopleOperation::Replace(_) => (None, None),
+        PeopleOperation::Replace(_) | PeopleOperation::Cover { .. } => (None, None),
         PeopleOperation::Erase(_) | PeopleOperation::LiftSuppression => (None, None),
         PeopleOperation::Settle { .. } | PeopleOperation::Reresolve { .. } => return Outcome::Done,
     };

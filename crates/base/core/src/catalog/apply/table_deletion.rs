@@ -121,6 +121,7 @@ impl Catalog {
         self.last_writes.remove(table);
         self.tables_with_deletions.remove(table);
         self.row_cutoffs.remove(table);
+        self.coverages.remove(table);
         let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
         for load in loads {
             // Mark each load's undo as finished: the deletion repairs all identities in one pass.

@@ -175,6 +175,9 @@ impl Catalog {
             Some(PeopleOperation::RestoreTable(table)) => self.check_restorable(table).map(|_| ()),
             Some(PeopleOperation::DropTable(step)) => self.check_pending(step.deletion),
             Some(PeopleOperation::Replace(planned)) => self.check_replacement(planned),
+            Some(PeopleOperation::Cover { table, coverage }) => {
+                self.check_coverage(table, coverage)
+            }
             _ => Ok(()),
         }
     }
@@ -201,6 +204,11 @@ impl Catalog {
             }
             Some(PeopleOperation::RestoreTable(table)) => self.restore_table(index, table),
             Some(PeopleOperation::Replace(planned)) => self.replace_table(index, planned),
+            Some(PeopleOperation::Cover { table, coverage }) => {
+                self.cover_rows(index, table, coverage);
+                // A running replay of dead letters has not compared its rows with this coverage.
+                self.fence_replay();
+            }
             Some(PeopleOperation::Retract { load }) => self.retract(index, *load),
             Some(PeopleOperation::Settle { load, people }) => {
                 self.change_undone(*load, |undone| undone.people.add(people));
@@ -245,6 +253,7 @@ impl Catalog {
         self.producer_names.remove(&producer.name);
         self.load_counts.remove(&id);
         self.lift_replacements(&table, id);
+        self.lift_coverages(&table, id);
     }
 
     pub(super) fn finish_undo(

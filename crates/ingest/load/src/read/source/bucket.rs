@@ -111,6 +111,14 @@ fn some(argument: &str, found: FoundObjects) -> Result<FoundObjects, Failure> {
 }
 
 impl FoundObjects {
+    /// Whether two objects are in one folder and were modified within a minute, as parts are.
+    pub(crate) fn were_written_together(&self, one: &str, other: &str) -> bool {
+        const MINUTE_MICROS: u64 = 60_000_000;
+        let [folder, other_folder] =
+            [one, other].map(|key| key.rsplit_once('/').map(|(folder, _)| folder));
+        folder == other_folder && self.modified[one].abs_diff(self.modified[other]) <= MINUTE_MICROS
+    }
+
     /// Checks that no object belongs to a Delta Lake, Iceberg or Hudi table.
     ///
     /// # Errors

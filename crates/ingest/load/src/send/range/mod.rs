@@ -1,11 +1,14 @@
-//! Loads files into a table with `next_file: range`, or into a child table without its own key.
+//! Loads files that may replace a part of their table: some dates, or the lines of some orders.
 //!
-//! A file's rows are followed, in the same load, by deletions of the stored keys that it lacks
-//! within its dates and scopes, or of its parents. Whether to hold the file is decided before
-//! anything is sent.
+//! The files of a command are divided into exports. The server compares each export with the table
+//! before any of its rows is sent, and hides the rows that it lacks after the last one (ADR 136).
 
-mod hold;
-mod keys;
+mod exports;
+mod messages;
 mod replace;
 
-pub(super) use self::replace::{OLDER_EXPORT, combined};
+pub use self::exports::COMPARED_ROWS_MAX;
+pub(super) use self::messages::combined;
+
+/// The value of `RangeChange.held` for a file that is older than its table's rows.
+pub(super) const OLDER_EXPORT: &str = "older_export";

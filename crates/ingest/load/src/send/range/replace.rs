@@ -1,147 +1,363 @@
-//! Compares each file with the stored rows of its dates or parents, and sends it unless it is held.
+//! Has each export compared with its table, sends it unless it is held, and completes it.
 
-use std::path::Path;
-
-use arrow::array::RecordBatch;
-use tagma_client::{Failure, thousands};
-use tagma_core::{
-    ErrorKind, Message, message,
-    schema::{ColumnType, TableSchema},
-    time::Zone,
-};
-use tagma_proto::pb::ingest::v1::RangeChange;
+use tagma_client::Failure;
+use tagma_core::{ErrorKind, message, schema::TableSchema};
+use tagma_proto::pb::ingest::v1::{CompareFilesRequest, RangeChange, ReplaceTableRequest};
 
 use super::{
-    hold::{FileChange, Hold, ScopeChange},
-    keys::{FileKeys, date_range},
+    exports::{COMPARED_ROWS_MAX, FileKeys, RowHashes},
+    messages::{combined, held},
 };
 use crate::{
     send::{
         load_files::{Run, Scanned},
         next_file::{TableHistory, deletions_denied},
-        older_list::is_older_file,
+        older_list::{is_named_newer, is_older_file},
     },
     table::{
+        next_file::replaces_part,
         plan::{self, FilePlan},
         target::{self, Target},
     },
 };
 
-/// The value of `RangeChange.held` for a file that is older than its table's rows.
-pub(in crate::send) const OLDER_EXPORT: &str = "older_export";
+type PlannedFile<'s> = (&'s Scanned, FilePlan);
 
-/// What loading a file into a range table does.
-pub(in crate::send) struct RangePlan {
-    pub(in crate::send) change: RangeChange,
-    /// The deletions that follow the file's rows.
-    pub(in crate::send) markers: Vec<RecordBatch>,
-    /// The number of rows that cannot be parsed, which `change` omits.
+/// A file of an export.
+struct Part<'p, 's> {
+    planned: &'p PlannedFile<'s>,
+    keys: FileKeys,
+    /// The number of its rows that cannot be parsed.
+    unparsed: u64,
+}
+
+/// The files of a command, export by export.
+pub(in crate::send) struct Exports<'p, 's> {
+    table: &'p TableSchema,
+    /// The columns that the server compares.
+    columns: Vec<String>,
+    is_one_file: bool,
+    unread: std::slice::Iter<'p, PlannedFile<'s>>,
+    /// The first file of the next export.
+    next: Option<Part<'p, 's>>,
+}
+
+/// What loading an export does.
+#[derive(Default)]
+pub(in crate::send) struct ExportPlan<'s> {
+    /// The files that are not loaded yet.
+    new: Vec<PlannedFile<'s>>,
+    loaded: Vec<PlannedFile<'s>>,
+    /// The loads that an interrupted command has finished, but not completed as an export.
+    pending: Vec<u64>,
+    /// The other loads of its files, whose rows stay.
+    kept: Vec<u64>,
+    /// Whether it replaces a part of the table.
+    pub(in crate::send) covers: bool,
+    /// What it changes, or why it is held; `None` if it only adds rows.
+    pub(in crate::send) change: Option<RangeChange>,
     unparsed: u64,
 }
 
 impl Run<'_> {
-    /// Sends one file after the other, up to the first one that is held.
-    pub(in crate::send) async fn send_ranges(
+    /// Sends one export after the other, up to the first one that is held.
+    pub(in crate::send) async fn send_exports(
         &mut self,
-        planned: &[(&Scanned, FilePlan)],
+        planned: &[PlannedFile<'_>],
+        target: &Target,
+    ) -> Result<(), Failure> {
+        let Some(mut exports) = self.exports(planned, &target.table).await? else {
+            return self.send(planned, target, false).await;
+        };
+        while let Some(mut export) = self.plan_export(&mut exports).await? {
+            if let Some(change) = export.change.take_if(|change| !change.held.is_empty()) {
+                self.done.range = Some(change);
+                break;
+            }
+            // A file that has failed may be a part of this export, and have the rows that it lacks.
+            let deletes = export
+                .change
+                .as_ref()
+                .is_some_and(|change| change.deleted > 0);
+            if let Some((file, _)) = export
+                .new
+                .first()
+                .filter(|_| deletes && !self.done.failed.is_empty())
+            {
+                let message = message!(
+                    "range_beside_failed_file",
+                    "`{file}` was not loaded: it would delete rows, which a file that has failed \
+may have. Correct that file, or load the others without it",
+                    file = file.scan.file.display()
+                );
+                return self.fail(
+                    &file.source.path,
+                    Failure::local(ErrorKind::Invalid, message),
+                );
+            }
+            self.send_export(export, target).await?;
+        }
+        Ok(())
+    }
+
+    async fn send_export(
+        &mut self,
+        export: ExportPlan<'_>,
         target: &Target,
     ) -> Result<(), Failure> {
         let connection = self.session.connection;
-        let zone = target::zone(connection, &target.table).await?;
-        for one in planned {
-            let (file, plan) = one;
-            let history = TableHistory::read(connection, &target.table.name).await?;
-            if self.skip_loaded(&history, std::slice::from_ref(*file)) {
-                continue;
+        let table = &target.table;
+        if replaces_part(table) && !export.loaded.is_empty() {
+            let history = TableHistory::read(connection, &table.name).await?;
+            for (file, _) in &export.loaded {
+                self.skip_loaded(&history, std::slice::from_ref(*file));
             }
-            let range = match self.plan_range(one, &target.table, zone, &history).await {
-                Ok(range) => range,
+        } else if !export.loaded.is_empty() {
+            self.send(&export.loaded, target, false).await?;
+        }
+        let reported = self.done.loads.len();
+        let failed = self.done.failed.len();
+        let covers = export.covers && !self.options.rejects_deletions;
+        if !export.new.is_empty() {
+            self.send(&export.new, target, covers).await?;
+        }
+        // Without one of its files, an export would delete that file's rows.
+        if self.done.failed.len() > failed {
+            return Ok(());
+        }
+        let reports = self.done.loads[reported..]
+            .iter()
+            .filter(|one| !one.already_loaded);
+        let dropped: u64 = reports
+            .clone()
+            .map(|one| one.rejected + one.suppressed)
+            .sum();
+        let mut loads = export.pending;
+        loads.extend(reports.map(|one| one.producer));
+        let mut change = export.change;
+        if covers && !loads.is_empty() {
+            let request = ReplaceTableRequest {
+                table: table.name.to_string(),
+                partial_loads: loads,
+                allow_deletions: self.options.allow_deletions,
+                expected_deletions: change.as_ref().map_or(0, |change| change.deleted),
+                kept_loads: export.kept,
+                ..ReplaceTableRequest::default()
+            };
+            let replaced = connection.replace_table(request).await?;
+            if !replaced.held.is_empty() {
+                let message = message!(
+                    "range_rejected_after_load",
+                    "the new rows are loaded, but {deleted} earlier rows are not deleted, \
+because {rejected} rows were rejected. Undo the load and correct the file, or \
+repeat it with --allow-deletions",
+                    deleted = replaced.deleted,
+                    rejected = replaced.rejected
+                );
+                return Err(Failure::local(ErrorKind::Invalid, message));
+            }
+            connection.wait_served(replaced.log_index).await?;
+            if let Some(change) = &mut change {
+                change.deleted = replaced.deleted;
+            }
+        }
+        if let Some(mut change) = change {
+            // The server drops further rows, such as those without an identifier.
+            change.added = change
+                .added
+                .saturating_sub(dropped.saturating_sub(export.unparsed));
+            self.done.range = Some(combined(self.done.range.take(), change));
+        }
+        Ok(())
+    }
+
+    /// The exports of some files; `None` if they need no comparison with their table.
+    ///
+    /// # Errors
+    /// As for every call; PermissionDenied for a caller who must replace rows, and may not.
+    pub(in crate::send) async fn exports<'p, 's>(
+        &self,
+        planned: &'p [PlannedFile<'s>],
+        table: &'p TableSchema,
+    ) -> Result<Option<Exports<'p, 's>>, Failure> {
+        let connection = self.session.connection;
+        if self.options.allow_deletions && self.options.rejects_deletions {
+            return Err(deletions_denied(&table.name));
+        }
+        let history = TableHistory::read(connection, &table.name).await?;
+        let rows: u64 = planned.iter().map(|(file, _)| file.scan.rows).sum();
+        if history.is_empty() && rows > COMPARED_ROWS_MAX {
+            return Ok(None);
+        }
+        let request = CompareFilesRequest {
+            table: table.name.to_string(),
+            is_older: planned
+                .iter()
+                .any(|(file, _)| is_older_file(&history, file)),
+            ..CompareFilesRequest::default()
+        };
+        let columns = connection.compare_files(vec![request]).await?.columns;
+        Ok((!columns.is_empty()).then(|| Exports {
+            table,
+            columns,
+            is_one_file: planned.len() == 1,
+            unread: planned.iter(),
+            next: None,
+        }))
+    }
+
+    /// Reads the files of the next export; none after the last.
+    async fn read_export<'p, 's>(
+        &mut self,
+        exports: &mut Exports<'p, 's>,
+        history: &TableHistory,
+    ) -> Result<Vec<Part<'p, 's>>, Failure> {
+        let table = exports.table;
+        let zone = target::zone(self.session.connection, table).await?;
+        let mut parts = Vec::from_iter(exports.next.take());
+        let mut rows = RowHashes::default();
+        parts
+            .iter()
+            .flat_map(|part| &part.keys.rows)
+            .for_each(|own| rows.extend(own));
+        for planned in exports.unread.by_ref() {
+            let (file, plan) = planned;
+            let keys = FileKeys::new(table, zone, &exports.columns, exports.is_one_file);
+            let is_loaded = history.completed(&file.scan).is_some();
+            let read = if is_loaded
+                && (exports.is_one_file || !(replaces_part(table) || table.parent.is_some()))
+            {
+                Ok((keys, 0))
+            } else {
+                self.read_keys(file, plan, keys, table).await
+            };
+            let (mut keys, unparsed) = match read {
+                Ok(read) => read,
                 Err(failure) => {
                     self.fail(&file.source.path, failure)?;
                     continue;
                 }
             };
-            if !range.change.held.is_empty() {
-                self.done.range = Some(range.change);
-                break;
+            keys.batches.retain(|_| !is_loaded);
+            let part = Part {
+                planned,
+                keys,
+                unparsed,
+            };
+            if let Some(own) = &part.keys.rows {
+                if rows.is_exported_again(own) {
+                    exports.next = Some(part);
+                    break;
+                }
+                rows.extend(own);
             }
-            let loaded = self.done.loads.len();
-            let alone = [(*file, plan.clone())];
-            self.send(&alone, target, &range.markers).await?;
-            let report = self.done.loads.get(loaded);
-            if let Some(report) = report.filter(|report| !report.already_loaded) {
-                // The server drops further rows, such as those without an identifier.
-                let dropped = (report.rejected + report.suppressed).saturating_sub(range.unparsed);
-                let mut change = range.change;
-                change.added = change.added.saturating_sub(dropped);
-                let change = described(change, None);
-                self.done.range = Some(combined(self.done.range.take(), change));
-            }
+            parts.push(part);
         }
-        Ok(())
+        Ok(parts)
     }
 
-    /// Compares a file with the table. Changes nothing.
-    ///
-    /// # Errors
-    /// As for every call; a file that is unreadable or lacks a column of the scope; Conflict if
-    /// its interrupted load can no longer be resumed.
-    pub(in crate::send) async fn plan_range(
+    async fn read_keys(
         &self,
-        (file, plan): &(&Scanned, FilePlan),
+        file: &Scanned,
+        plan: &FilePlan,
+        keys: FileKeys,
         table: &TableSchema,
-        zone: Zone,
-        history: &TableHistory,
-    ) -> Result<RangePlan, Failure> {
-        let options = self.options;
-        if options.allow_deletions && options.rejects_deletions {
-            return Err(deletions_denied(&table.name));
-        }
+    ) -> Result<(FileKeys, u64), Failure> {
         let role = format!("is in the `range_scope` of table {}", table.name);
         for column in table.range_scope() {
             plan::require(&file.scan.file, &file.scan.headings(), column, &role)?;
         }
-        let keys = FileKeys::new(table.clone(), zone);
-        let (keys, rejected) = self.read_rows(file, plan, keys, FileKeys::add).await?;
-        let time = table.time.as_ref().filter(|_| table.parent.is_none());
-        let time = time.and_then(|name| table.column(name.as_str()));
-        let mut change = FileChange {
-            scopes: Vec::new(),
-            rejected,
-            has_computed_key: table.has_computed_key(),
-            has_only_dates: time.is_some_and(|column| column.column_type == ColumnType::Date),
-            is_child: table.parent.is_some(),
-            may_continue_parents: false,
-        };
-        let mut ranges = Vec::new();
-        let mut markers = Vec::new();
-        let mut example_parent = String::new();
-        if table.parent.is_some() {
-            let stored = keys.stored_children(self.session.connection).await?;
-            change.may_continue_parents = keys.may_continue_parents(&stored);
-            example_parent = stored.example_parent();
-            let rows = keys.children(&stored);
-            let is_older = is_older_file(history, file);
-            let compared = ScopeChange::new(&rows, &keys.all, &stored.rows, is_older);
-            change.scopes.push(compared);
-            markers.extend(stored.markers);
-        } else {
-            for (scope, rows) in &keys.by_scope {
-                let range = date_range(scope, rows);
-                let stored = keys.stored(self.session.connection, &range).await?;
-                let is_older = stored.has_later_days;
-                let compared = ScopeChange::new(rows, &keys.all, &stored.rows, is_older);
-                change.scopes.push(compared);
-                markers.extend(stored.markers);
-                ranges.push(range);
-            }
+        self.read_rows(file, plan, keys, FileKeys::add).await
+    }
+
+    /// Compares the next export with the table; `None` after the last. Changes nothing.
+    ///
+    /// # Errors
+    /// As for every call; a file that is unreadable or lacks a column of the scope; Conflict if
+    /// an interrupted load can no longer be resumed.
+    pub(in crate::send) async fn plan_export<'s>(
+        &mut self,
+        exports: &mut Exports<'_, 's>,
+    ) -> Result<Option<ExportPlan<'s>>, Failure> {
+        let table = exports.table;
+        let history = TableHistory::read(self.session.connection, &table.name).await?;
+        let parts = self.read_export(exports, &history).await?;
+        if parts.is_empty() {
+            return Ok(None);
         }
+        let load_of = |part: &Part<'_, '_>| history.completed(&part.planned.0.scan);
+        let (new, loaded): (Vec<_>, Vec<_>) =
+            parts.into_iter().partition(|part| load_of(part).is_none());
+        let mut export = ExportPlan {
+            new: new.iter().map(|part| part.planned.clone()).collect(),
+            loaded: loaded.iter().map(|part| part.planned.clone()).collect(),
+            unparsed: new.iter().map(|part| part.unparsed).sum(),
+            ..ExportPlan::default()
+        };
+        let finished = loaded
+            .iter()
+            .filter_map(|part| Some((part, load_of(part)?)));
+        let (pending, complete): (Vec<_>, Vec<_>) = finished.partition(|(_, load)| {
+            load.awaits_cover && (new.is_empty() || history.is_unfinished_since(load))
+        });
+        let covering = new.iter().chain(pending.iter().map(|(part, _)| *part));
+        let covering = Vec::from_iter(covering.flat_map(|part| &part.keys.rows));
+        let shares_a_part = |own: &RowHashes| covering.iter().any(|rows| rows.shares_a_part(own));
+        let kept = complete
+            .iter()
+            .filter(|(part, _)| part.keys.rows.as_ref().is_some_and(shares_a_part));
+        export.kept.extend(kept.map(|(_, load)| load.producer));
+        export
+            .pending
+            .extend(pending.iter().map(|(_, load)| load.producer));
+        export.covers = !export.pending.is_empty();
+        if !new.is_empty() {
+            self.compare_export(&mut export, new, table, &history)
+                .await?;
+        }
+        Ok(Some(export))
+    }
+
+    /// Sets `covers` and `change` of an export whose `new` files are not loaded yet.
+    async fn compare_export(
+        &self,
+        export: &mut ExportPlan<'_>,
+        new: Vec<Part<'_, '_>>,
+        table: &TableSchema,
+        history: &TableHistory,
+    ) -> Result<(), Failure> {
+        let files = Vec::from_iter(new.iter().map(|part| part.planned.0));
+        let mut messages = vec![CompareFilesRequest {
+            table: table.name.to_string(),
+            rejected: export.unparsed,
+            is_older: files.iter().any(|file| is_older_file(history, file)),
+            is_newer: files
+                .iter()
+                .all(|file| is_named_newer(history, std::slice::from_ref(*file))),
+            only_adds: self.options.rejects_deletions,
+            kept_loads: [export.kept.as_slice(), &export.pending].concat(),
+            ..CompareFilesRequest::default()
+        }];
+        for (file, part) in (0..).zip(new) {
+            messages.extend(
+                part.keys
+                    .batches
+                    .into_iter()
+                    .map(|rows_ipc| CompareFilesRequest {
+                        file,
+                        rows_ipc,
+                        ..CompareFilesRequest::default()
+                    }),
+            );
+        }
+        let compared = self.session.connection.compare_files(messages).await?;
+        let mut change = compared.change.unwrap_or_default();
         // A resumed load does not send its first rows again, and a later load may have deleted
         // them. Deleting that load's rows too would leave neither version.
-        if let Some(load) = history
-            .overtaken(&file.scan)
-            .filter(|_| change.deleted() > 0)
-        {
+        let overtaken = files
+            .iter()
+            .find_map(|file| Some((file, history.overtaken(&file.scan)?)));
+        if let Some((file, load)) = overtaken.filter(|_| change.deleted > 0) {
             let message = message!(
                 "range_load_overtaken",
                 "`{file}` was not loaded: its load {load} was interrupted, and the table has \
@@ -151,106 +367,22 @@ impl Run<'_> {
             );
             return Err(Failure::local(ErrorKind::Conflict, message));
         }
-        // An interrupted load was accepted when it began, and its own rows would now hold it.
-        let is_accepted = options.allow_deletions || history.is_resumed(&file.scan);
-        let hold = if options.rejects_deletions && change.deleted() > 0 {
-            Some(Hold::DeletionsDenied)
-        } else {
-            change.hold().filter(|_| !is_accepted)
-        };
-        let parent = table.parent.as_ref().map(|parent| parent.table.to_string());
-        let counts = RangeChange {
-            ranges,
-            parent: parent.unwrap_or_default(),
-            total: change.total(),
-            deleted: change.deleted(),
-            added: change.added(),
-            ..RangeChange::default()
-        };
-        let held = hold.map(|hold| HeldFile {
-            path: file.scan.file.as_path(),
-            hold,
-            example_parent: &example_parent,
+        // An interrupted file was accepted when it began, and its own rows would now mislead.
+        let resumed = files.iter().find_map(|file| history.resumed(&file.scan));
+        let is_accepted = self.options.allow_deletions || (resumed.is_some() && files.len() == 1);
+        export.covers |= resumed.map_or(compared.covers, |load| {
+            load.awaits_cover || replaces_part(table)
         });
-        let change = described(counts, held);
-        Ok(RangePlan {
-            change,
-            markers,
-            unparsed: rejected,
-        })
+        let is_denied = self.options.rejects_deletions && change.deleted > 0;
+        if is_accepted && !is_denied {
+            change.held.clear();
+        }
+        export.change = if change.held.is_empty() {
+            Some(change)
+                .filter(|change| export.covers && (replaces_part(table) || change.deleted > 0))
+        } else {
+            Some(held(change, &files[0].scan.file))
+        };
+        Ok(())
     }
-}
-
-/// The change of the `earlier` files and the `next` one, none of which is held.
-pub(in crate::send) fn combined(earlier: Option<RangeChange>, next: RangeChange) -> RangeChange {
-    let Some(mut sum) = earlier else {
-        return next;
-    };
-    sum.ranges.extend(next.ranges);
-    sum.total += next.total;
-    sum.deleted += next.deleted;
-    sum.added += next.added;
-    described(sum, None)
-}
-
-/// Names the stored rows that a change replaces. `None` if its file has no dates.
-fn replaced_rows(change: &RangeChange) -> Option<Message> {
-    if !change.parent.is_empty() {
-        return Some(message!(
-            "range_of_parents",
-            "the rows of the parents that it names in `{parent}`",
-            parent = change.parent.as_str()
-        ));
-    }
-    let first = change.ranges.iter().map(|range| &range.first_day).min()?;
-    let last = change.ranges.iter().map(|range| &range.last_day).max()?;
-    Some(message!(
-        "range_of_dates",
-        "the rows from {first} to {last}",
-        first,
-        last
-    ))
-}
-
-/// A file that is not loaded.
-#[derive(Clone, Copy)]
-struct HeldFile<'a> {
-    path: &'a Path,
-    hold: Hold,
-    /// The key of a parent that would lose rows. Empty: there is none.
-    example_parent: &'a str,
-}
-
-/// Adds the message, and the reason if a file is held.
-fn described(mut change: RangeChange, held: Option<HeldFile<'_>>) -> RangeChange {
-    let [total, added, deleted] = [change.total, change.added, change.deleted].map(thousands);
-    let message = match (replaced_rows(&change), held) {
-        (None, _) => message!(
-            "range_without_dates",
-            "no row has a date, so nothing is replaced"
-        ),
-        (Some(rows), None) => message!(
-            "range_replaced",
-            "replaces {rows}: adds {added}, and deletes {deleted} of {total}",
-            rows,
-            added,
-            deleted,
-            total
-        ),
-        (Some(rows), Some(held)) => message!(
-            "range_held",
-            "`{file}` was not loaded: {reason}. To replace {rows}, it would add {added}, and \
-             delete {deleted} of {total}",
-            file = held.path.display(),
-            reason = held.hold.reason(held.example_parent),
-            rows,
-            added,
-            deleted,
-            total
-        ),
-    };
-    change.held = held.map_or("", |held| held.hold.name()).to_owned();
-    change.detail = tagma_proto::message_detail(&message);
-    change.message = message.text;
-    change
 }

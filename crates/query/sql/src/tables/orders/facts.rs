@@ -13,10 +13,13 @@ use arrow::datatypes::DataType;
 use datafusion::common::Result;
 use tagma_blocks::mask_where;
 use tagma_core::Value;
+use tagma_core::business_event::OrderKeys;
 use tagma_core::schema::{Name, OrderFacts, TableSchema};
 use tagma_core::segment::{Node, NodeKind};
 
+use super::columns::{named, plain};
 use super::index::{KeyIndex, Matches, NO_MATCH};
+use super::key_hashes::order_hashes;
 use super::keys::KeyColumns;
 use super::operator::{Operator, OperatorBuilder, TableRequest, misfit};
 use super::plan_reader::{Numbers, PlanReader};
@@ -37,18 +40,29 @@ pub(super) struct FactJoin {
 
 struct Fact {
     prefix: Name,
+    /// The columns of the rows that have the order's key.
+    key: Vec<Name>,
+    /// The type of the amount column, if it is requested.
+    amount_type: Option<DataType>,
+    /// As in [`OrderFacts`].
+    present: OrderKeys,
+    counted: OrderKeys,
+    rows: Option<OrderRows>,
+}
+
+/// The rows of the same person that a fact is computed from.
+struct OrderRows {
     own_key: KeyColumns,
     other_key: KeyColumns,
     other: Operator,
     reader: Box<dyn PlanReader>,
     counts: Node,
-    /// The type of the amount column, if it is requested.
-    amount_type: Option<DataType>,
-    /// `None` also if the plan has none.
+    /// `None` if the plan has none, or it is not requested.
     amount: Option<Node>,
 }
 
 /// The facts of a window, by the position of the first row with each key.
+#[derive(Default)]
 struct FactValues {
     is_present: Vec<bool>,
     counts: Vec<bool>,
@@ -78,7 +92,7 @@ impl FactJoin {
             let amount_type = amount.map(|column| column_data_type(column.column_type));
             let fact = Fact::open(builder, rows, fact, amount_type).await?;
             request.names.retain(|name| !names.contains(name));
-            request.names.extend(fact.own_key.names());
+            request.names.extend(fact.key.iter().map(Name::to_string));
             opened.push(fact);
         }
         let times = rows.time.clone().zip(request.times);
@@ -128,60 +142,75 @@ fn taken(batch: &RecordBatch, names: &[String], rows: &UInt32Array) -> Result<Re
 impl Fact {
     async fn open(
         builder: &mut OperatorBuilder,
-        rows: &TableSchema,
+        table: &TableSchema,
         fact: &OrderFacts,
         amount_type: Option<DataType>,
     ) -> Result<Self> {
-        let [counts, amount] = fact.orders.values.as_slice() else {
-            return Err(misfit(rows, "has a fact without its values"));
-        };
-        let reader = builder.reader(&fact.orders).await?;
         let (own, others): (Vec<Name>, Vec<Name>) = fact.on.iter().cloned().unzip();
-        let other_key = KeyColumns::new(reader.table(), &others, rows, &own);
-        let request = TableRequest {
-            names: [reader.columns(), other_key.names()].concat(),
-            times: None,
-            filters: Vec::from_iter(reader.pruning()),
-        };
-        let other = builder.open(reader.table(), request).await?;
-        let has_amount = amount_type.is_some() && amount.kind != NodeKind::Literal(Value::Null);
+        let mut rows = None;
+        if let Some(plan) = &fact.orders {
+            let [counts, amount] = plan.values.as_slice() else {
+                return Err(misfit(table, "has a fact without its values"));
+            };
+            let reader = builder.reader(plan).await?;
+            let other_key = KeyColumns::new(reader.table(), &others, table, &own);
+            let request = TableRequest {
+                names: [reader.columns(), other_key.names()].concat(),
+                times: None,
+                filters: Vec::from_iter(reader.pruning()),
+            };
+            let other = builder.open(reader.table(), request).await?;
+            let has_amount = amount_type.is_some() && amount.kind != NodeKind::Literal(Value::Null);
+            rows = Some(OrderRows {
+                own_key: KeyColumns::new(table, &own, reader.table(), &others),
+                other_key,
+                other,
+                reader,
+                counts: counts.clone(),
+                amount: has_amount.then(|| amount.clone()),
+            });
+        }
         Ok(Self {
             prefix: fact.prefix.clone(),
-            own_key: KeyColumns::new(rows, &own, reader.table(), &others),
-            other_key,
-            other,
-            reader,
-            counts: counts.clone(),
+            key: own,
             amount_type,
-            amount: has_amount.then(|| amount.clone()),
+            present: fact.present.clone(),
+            counted: fact.counted.clone(),
+            rows,
         })
     }
 
     fn added_to(&self, batches: &[RecordBatch], window: &Window) -> Result<Vec<RecordBatch>> {
-        let mut keys = Vec::with_capacity(batches.len());
-        for batch in batches {
-            keys.push(self.own_key.read(batch, None)?);
-        }
-        let index = KeyIndex::new(window, &keys);
-        let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();
-        let values = self.values(&index, rows, window)?;
+        let (values, positions) = match &self.rows {
+            Some(rows) => rows.search(batches, window)?,
+            None => {
+                let unmatched = |batch: &RecordBatch| vec![NO_MATCH; batch.num_rows()];
+                (
+                    FactValues::default(),
+                    batches.iter().map(unmatched).collect(),
+                )
+            }
+        };
         let [present, counts, amount] = column_names(&self.prefix);
         let mut extended = Vec::with_capacity(batches.len());
-        for (batch, keys) in batches.iter().zip(&keys) {
-            let firsts = index.find(keys);
-            let flags = |flags: &[bool]| -> ArrayRef {
+        for (batch, firsts) in batches.iter().zip(&positions) {
+            let hashes = self.hashes(batch)?;
+            let flags = |flags: &[bool], listed: &OrderKeys| -> ArrayRef {
                 let is_set = |first: u32| first != NO_MATCH && flags[first as usize];
-                Arc::new(BooleanArray::new(
-                    mask_where(firsts.as_slice(), is_set),
-                    None,
-                ))
+                let mut mask = mask_where(firsts.as_slice(), is_set);
+                if !listed.is_empty() {
+                    let is_listed =
+                        |row: usize| hashes[row].is_some_and(|own| listed.contains(own));
+                    mask = &mask | &BooleanBuffer::collect_bool(hashes.len(), is_listed);
+                }
+                Arc::new(BooleanArray::new(mask, None))
             };
             let mut columns: Vec<(&String, ArrayRef)> = Vec::new();
             for (field, column) in batch.schema_ref().fields().iter().zip(batch.columns()) {
                 columns.push((field.name(), Arc::clone(column)));
             }
-            columns.push((&present, flags(&values.is_present)));
-            columns.push((&counts, flags(&values.counts)));
+            columns.push((&present, flags(&values.is_present, &self.present)));
+            columns.push((&counts, flags(&values.counts, &self.counted)));
             if let Some(data_type) = &self.amount_type {
                 let sum = |first: &u32| values.sums.get(*first as usize).copied().flatten();
                 let sums = Numbers::of(firsts.iter().map(sum).collect())?;
@@ -190,6 +219,36 @@ impl Fact {
             extended.push(RecordBatch::try_from_iter(columns)?);
         }
         Ok(extended)
+    }
+
+    /// The hash of each row's key; nothing if no order is listed.
+    fn hashes(&self, batch: &RecordBatch) -> Result<Vec<Option<u64>>> {
+        if self.present.is_empty() {
+            return Ok(Vec::new());
+        }
+        let columns = self
+            .key
+            .iter()
+            .map(|name| plain(named(batch, name.as_str())?));
+        Ok(order_hashes(&columns.collect::<Result<Vec<_>>>()?)?)
+    }
+}
+
+impl OrderRows {
+    /// The facts of a window, and for each row of `batches` its position among them.
+    fn search(
+        &self,
+        batches: &[RecordBatch],
+        window: &Window,
+    ) -> Result<(FactValues, Vec<Vec<u32>>)> {
+        let mut keys = Vec::with_capacity(batches.len());
+        for batch in batches {
+            keys.push(self.own_key.read(batch, None)?);
+        }
+        let index = KeyIndex::new(window, &keys);
+        let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();
+        let values = self.values(&index, rows, window)?;
+        Ok((values, keys.iter().map(|keys| index.find(keys)).collect()))
     }
 
     /// `rows` is the number of positions in `index`.

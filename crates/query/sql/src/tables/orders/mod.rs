@@ -14,6 +14,7 @@ mod elements;
 mod facts;
 mod index;
 mod join;
+mod key_hashes;
 mod keys;
 mod operator;
 mod order_rows;
@@ -25,6 +26,7 @@ pub(crate) mod tests;
 mod window;
 mod window_scan;
 
+pub use self::key_hashes::order_hashes;
 pub(crate) use self::plan_reader::{
     OpeningReader, PlanReader, PlanReaders, PlanRows, not_computable,
 };

@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/quality_service.proto.
  */
 export const file_tagma_ingest_v1_quality_service: GenFile = /*@__PURE__*/
-  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkilAEKFExpc3RSYW5nZUtleXNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEikKBXJhbmdlGAIgASgLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRISCgpwYWdlX3Rva2VuGAMgASgJEi4KB3BhcmVudHMYBCADKAsyHS50YWdtYS5pbmdlc3QudjEuUGFyZW50VmFsdWVzIh4KDFBhcmVudFZhbHVlcxIOCgZ2YWx1ZXMYASADKAkiWgoVTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEhAKCHJvd3NfaXBjGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg5oYXNfbGF0ZXJfcm93cxgDIAEoCCLEAQoLUmFuZ2VDaGFuZ2USKgoGcmFuZ2VzGAEgAygLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRINCgV0b3RhbBgCIAEoBBIPCgdkZWxldGVkGAMgASgEEg0KBWFkZGVkGAQgASgEEgwKBGhlbGQYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIrCgZkZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIOCgZwYXJlbnQYCCABKAkiJQoVQ29tcHV0ZVJvd0tleXNSZXF1ZXN0EgwKBHJvd3MYASABKAwiJgoWQ29tcHV0ZVJvd0tleXNSZXNwb25zZRIMCgRrZXlzGAEgAygJInIKEENoZWNrUm93c1JlcXVlc3QSDQoFdGFibGUYASABKAkSEAoIcm93c19pcGMYAiABKAwSCwoDa2V5GAMgAygJEhcKD29taXR0ZWRfY29sdW1ucxgEIAMoCRIXCg9zdGF0dXNfcm93c19pcGMYBSABKAwi2AIKEUNoZWNrUm93c1Jlc3BvbnNlEg8KB2VuYWJsZWQYASABKAgSEAoIaGFzX3Jvd3MYAiABKAgSFgoOc3RhdHVzX2NvbHVtbnMYAyADKAkSGQoRY29uZGl0aW9uX2NvbHVtbnMYBCADKAkSFAoMdW5jbGFzc2lmaWVkGAUgASgJEjgKE3VuY2xhc3NpZmllZF9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIUCgxsb3N0X2NvbHVtbnMYByADKAkSFQoNcmVwZWF0ZWRfcm93cxgIIAEoBBISCgp1bmNvbXBhcmVkGAkgASgJEhcKD2NvbnNlbnRfY29sdW1ucxgKIAMoCRIWCg5yZXBsYWNpbmdfcm93cxgLIAEoBBIUCgxyZXRpbWVkX3Jvd3MYDCABKAQSFQoNc2VwYXJhdGVfcm93cxgNIAEoBCJ8ChRHZXRMb2FkRWZmZWN0UmVxdWVzdBINCgV0YWJsZRgBIAEoCRINCgVsb2FkcxgCIAMoBBIQCghyb3dzX2lwYxgDIAEoDBIQCghyZXBsYWNlcxgEIAEoCBIVCghhdF9sZWFzdBgFIAEoBEgAiAEBQgsKCV9hdF9sZWFzdCJFChVHZXRMb2FkRWZmZWN0UmVzcG9uc2USLAoHZmlndXJlcxgBIAMoCzIbLnRhZ21hLmluZ2VzdC52MS5Mb2FkRmlndXJlInoKCkxvYWRGaWd1cmUSDAoEbmFtZRgBIAEoCRINCgVldmVudBgCIAEoCRITCgZiZWZvcmUYAyABKAlIAIgBARISCgVhZnRlchgEIAEoCUgBiAEBEhEKCWVzdGltYXRlZBgFIAEoCEIJCgdfYmVmb3JlQggKBl9hZnRlcjLBBAoOUXVhbGl0eVNlcnZpY2USWAoLTGlzdFF1YWxpdHkSIy50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXF1ZXN0GiQudGFnbWEuaW5nZXN0LnYxLkxpc3RRdWFsaXR5UmVzcG9uc2USXgoNU2V0dGxlUHJvYmxlbRIlLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVzcG9uc2USXgoNTGlzdFJhbmdlS2V5cxIlLnRhZ21hLmluZ2VzdC52MS5MaXN0UmFuZ2VLZXlzUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5MaXN0UmFuZ2VLZXlzUmVzcG9uc2USYQoOQ29tcHV0ZVJvd0tleXMSJi50YWdtYS5pbmdlc3QudjEuQ29tcHV0ZVJvd0tleXNSZXF1ZXN0GicudGFnbWEuaW5nZXN0LnYxLkNvbXB1dGVSb3dLZXlzUmVzcG9uc2USUgoJQ2hlY2tSb3dzEiEudGFnbWEuaW5nZXN0LnYxLkNoZWNrUm93c1JlcXVlc3QaIi50YWdtYS5pbmdlc3QudjEuQ2hlY2tSb3dzUmVzcG9uc2USXgoNR2V0TG9hZEVmZmVjdBIlLnRhZ21hLmluZ2VzdC52MS5HZXRMb2FkRWZmZWN0UmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5HZXRMb2FkRWZmZWN0UmVzcG9uc2VCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
+  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkioQEKE0NvbXBhcmVGaWxlc1JlcXVlc3QSDQoFdGFibGUYASABKAkSDAoEZmlsZRgCIAEoDRIQCghyb3dzX2lwYxgDIAEoDBIQCghyZWplY3RlZBgEIAEoBBIQCghpc19vbGRlchgFIAEoCBIQCghpc19uZXdlchgGIAEoCBIRCglvbmx5X2FkZHMYByABKAgSEgoKa2VwdF9sb2FkcxgIIAMoBCJlChRDb21wYXJlRmlsZXNSZXNwb25zZRIPCgdjb2x1bW5zGAEgAygJEg4KBmNvdmVycxgCIAEoCBIsCgZjaGFuZ2UYAyABKAsyHC50YWdtYS5pbmdlc3QudjEuUmFuZ2VDaGFuZ2UixAEKC1JhbmdlQ2hhbmdlEioKBnJhbmdlcxgBIAMoCzIaLnRhZ21hLmluZ2VzdC52MS5EYXRlUmFuZ2USDQoFdG90YWwYAiABKAQSDwoHZGVsZXRlZBgDIAEoBBINCgVhZGRlZBgEIAEoBBIMCgRoZWxkGAUgASgJEg8KB21lc3NhZ2UYBiABKAkSKwoGZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSDgoGcGFyZW50GAggASgJIiUKFUNvbXB1dGVSb3dLZXlzUmVxdWVzdBIMCgRyb3dzGAEgASgMIiYKFkNvbXB1dGVSb3dLZXlzUmVzcG9uc2USDAoEa2V5cxgBIAMoCSJyChBDaGVja1Jvd3NSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEhAKCHJvd3NfaXBjGAIgASgMEgsKA2tleRgDIAMoCRIXCg9vbWl0dGVkX2NvbHVtbnMYBCADKAkSFwoPc3RhdHVzX3Jvd3NfaXBjGAUgASgMItgCChFDaGVja1Jvd3NSZXNwb25zZRIPCgdlbmFibGVkGAEgASgIEhAKCGhhc19yb3dzGAIgASgIEhYKDnN0YXR1c19jb2x1bW5zGAMgAygJEhkKEWNvbmRpdGlvbl9jb2x1bW5zGAQgAygJEhQKDHVuY2xhc3NpZmllZBgFIAEoCRI4ChN1bmNsYXNzaWZpZWRfZGV0YWlsGAYgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSFAoMbG9zdF9jb2x1bW5zGAcgAygJEhUKDXJlcGVhdGVkX3Jvd3MYCCABKAQSEgoKdW5jb21wYXJlZBgJIAEoCRIXCg9jb25zZW50X2NvbHVtbnMYCiADKAkSFgoOcmVwbGFjaW5nX3Jvd3MYCyABKAQSFAoMcmV0aW1lZF9yb3dzGAwgASgEEhUKDXNlcGFyYXRlX3Jvd3MYDSABKAQijAEKFEdldExvYWRFZmZlY3RSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg0KBWxvYWRzGAIgAygEEhAKCHJvd3NfaXBjGAMgASgMEhAKCHJlcGxhY2VzGAQgASgIEhUKCGF0X2xlYXN0GAUgASgESACIAQESDgoGY292ZXJzGAYgASgIQgsKCV9hdF9sZWFzdCJFChVHZXRMb2FkRWZmZWN0UmVzcG9uc2USLAoHZmlndXJlcxgBIAMoCzIbLnRhZ21hLmluZ2VzdC52MS5Mb2FkRmlndXJlInoKCkxvYWRGaWd1cmUSDAoEbmFtZRgBIAEoCRINCgVldmVudBgCIAEoCRITCgZiZWZvcmUYAyABKAlIAIgBARISCgVhZnRlchgEIAEoCUgBiAEBEhEKCWVzdGltYXRlZBgFIAEoCEIJCgdfYmVmb3JlQggKBl9hZnRlcjLABAoOUXVhbGl0eVNlcnZpY2USWAoLTGlzdFF1YWxpdHkSIy50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXF1ZXN0GiQudGFnbWEuaW5nZXN0LnYxLkxpc3RRdWFsaXR5UmVzcG9uc2USXgoNU2V0dGxlUHJvYmxlbRIlLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVzcG9uc2USXQoMQ29tcGFyZUZpbGVzEiQudGFnbWEuaW5nZXN0LnYxLkNvbXBhcmVGaWxlc1JlcXVlc3QaJS50YWdtYS5pbmdlc3QudjEuQ29tcGFyZUZpbGVzUmVzcG9uc2UoARJhCg5Db21wdXRlUm93S2V5cxImLnRhZ21hLmluZ2VzdC52MS5Db21wdXRlUm93S2V5c1JlcXVlc3QaJy50YWdtYS5pbmdlc3QudjEuQ29tcHV0ZVJvd0tleXNSZXNwb25zZRJSCglDaGVja1Jvd3MSIS50YWdtYS5pbmdlc3QudjEuQ2hlY2tSb3dzUmVxdWVzdBoiLnRhZ21hLmluZ2VzdC52MS5DaGVja1Jvd3NSZXNwb25zZRJeCg1HZXRMb2FkRWZmZWN0EiUudGFnbWEuaW5nZXN0LnYxLkdldExvYWRFZmZlY3RSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLkdldExvYWRFZmZlY3RSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
 
 /**
  * @generated from message tagma.ingest.v1.ListQualityRequest
@@ -614,9 +614,11 @@ export const DateRangeSchema: GenMessage<DateRange> = /*@__PURE__*/
   messageDesc(file_tagma_ingest_v1_quality_service, 11);
 
 /**
- * @generated from message tagma.ingest.v1.ListRangeKeysRequest
+ * Only `file` and `rows_ipc` are read from the messages after the first.
+ *
+ * @generated from message tagma.ingest.v1.CompareFilesRequest
  */
-export type ListRangeKeysRequest = Message<"tagma.ingest.v1.ListRangeKeysRequest"> & {
+export type CompareFilesRequest = Message<"tagma.ingest.v1.CompareFilesRequest"> & {
   /**
    * Name of the table. Required.
    *
@@ -625,90 +627,96 @@ export type ListRangeKeysRequest = Message<"tagma.ingest.v1.ListRangeKeysRequest
   table: string;
 
   /**
-   * The rows to list. Required, unless `parents` is set.
+   * The position of the file that has the rows, among those of the export.
    *
-   * @generated from field: tagma.ingest.v1.DateRange range = 2;
+   * @generated from field: uint32 file = 2;
    */
-  range?: DateRange | undefined;
+  file: number;
 
   /**
-   * `next_page_token` of the previous page. Empty: the first page.
+   * Rows of that file as an Arrow IPC stream, with the `columns` of the response and `_deleted`. At
+   * most 50,000,000 in all messages. Empty: none.
    *
-   * @generated from field: string page_token = 3;
-   */
-  pageToken: string;
-
-  /**
-   * For a child table, instead of `range`: one list per `on` column. A row is listed if each of
-   * these columns has a value of its list. Empty: `range` selects the rows.
-   *
-   * @generated from field: repeated tagma.ingest.v1.ParentValues parents = 4;
-   */
-  parents: ParentValues[];
-};
-
-/**
- * Describes the message tagma.ingest.v1.ListRangeKeysRequest.
- * Use `create(ListRangeKeysRequestSchema)` to create a new message.
- */
-export const ListRangeKeysRequestSchema: GenMessage<ListRangeKeysRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 12);
-
-/**
- * Values of one `on` column of a child table.
- *
- * @generated from message tagma.ingest.v1.ParentValues
- */
-export type ParentValues = Message<"tagma.ingest.v1.ParentValues"> & {
-  /**
-   * From 1 to 2,000 values, as text.
-   *
-   * @generated from field: repeated string values = 1;
-   */
-  values: string[];
-};
-
-/**
- * Describes the message tagma.ingest.v1.ParentValues.
- * Use `create(ParentValuesSchema)` to create a new message.
- */
-export const ParentValuesSchema: GenMessage<ParentValues> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 13);
-
-/**
- * @generated from message tagma.ingest.v1.ListRangeKeysResponse
- */
-export type ListRangeKeysResponse = Message<"tagma.ingest.v1.ListRangeKeysResponse"> & {
-  /**
-   * The rows in effect, including guests, as one Arrow IPC stream: the key columns, and then the
-   * time in a column `_time`, or for `parents` the `on` columns. All pages are read at the same log
-   * index. Empty: there are none.
-   *
-   * @generated from field: bytes rows_ipc = 1;
+   * @generated from field: bytes rows_ipc = 3;
    */
   rowsIpc: Uint8Array;
 
   /**
-   * Token of the next page. Empty: this is the last page.
+   * Number of rows of the files that cannot be parsed.
    *
-   * @generated from field: string next_page_token = 2;
+   * @generated from field: uint64 rejected = 4;
    */
-  nextPageToken: string;
+  rejected: bigint;
 
   /**
-   * True if the scope has rows after `last_day`. Set on the first page.
+   * True if a name or a modification time shows that the table has a newer export.
    *
-   * @generated from field: bool has_later_rows = 3;
+   * @generated from field: bool is_older = 5;
    */
-  hasLaterRows: boolean;
+  isOlder: boolean;
+
+  /**
+   * True if a name shows that the table has only older exports.
+   *
+   * @generated from field: bool is_newer = 6;
+   */
+  isNewer: boolean;
+
+  /**
+   * If true, files that would delete a row are held.
+   *
+   * @generated from field: bool only_adds = 7;
+   */
+  onlyAdds: boolean;
+
+  /**
+   * Producer numbers of the parts of the same export that are already loaded. Empty: none.
+   *
+   * @generated from field: repeated uint64 kept_loads = 8;
+   */
+  keptLoads: bigint[];
 };
 
 /**
- * Describes the message tagma.ingest.v1.ListRangeKeysResponse.
- * Use `create(ListRangeKeysResponseSchema)` to create a new message.
+ * Describes the message tagma.ingest.v1.CompareFilesRequest.
+ * Use `create(CompareFilesRequestSchema)` to create a new message.
  */
-export const ListRangeKeysResponseSchema: GenMessage<ListRangeKeysResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 14);
+export const CompareFilesRequestSchema: GenMessage<CompareFilesRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 12);
+
+/**
+ * @generated from message tagma.ingest.v1.CompareFilesResponse
+ */
+export type CompareFilesResponse = Message<"tagma.ingest.v1.CompareFilesResponse"> & {
+  /**
+   * The columns that are compared. Empty: the files need no comparison, and only add their rows.
+   *
+   * @generated from field: repeated string columns = 1;
+   */
+  columns: string[];
+
+  /**
+   * True if the files replace a part of the table. Open their loads with `covers`, and then call
+   * `ReplaceTable` with `partial`.
+   *
+   * @generated from field: bool covers = 2;
+   */
+  covers: boolean;
+
+  /**
+   * What they would change. Its `message` and `detail` are only the reason of a hold. Always set.
+   *
+   * @generated from field: tagma.ingest.v1.RangeChange change = 3;
+   */
+  change?: RangeChange | undefined;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.CompareFilesResponse.
+ * Use `create(CompareFilesResponseSchema)` to create a new message.
+ */
+export const CompareFilesResponseSchema: GenMessage<CompareFilesResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 13);
 
 /**
  * What a file with a range of dates changes, or would change if it is held.
@@ -767,8 +775,8 @@ export type RangeChange = Message<"tagma.ingest.v1.RangeChange"> & {
   detail?: Diagnostic | undefined;
 
   /**
-   * The parent table, if the file replaces the rows of the parents that it names. `ranges` is then
-   * empty. Empty: it replaces dates.
+   * The table of the orders, if the file replaces the lines of those that it names. `ranges` is
+   * then empty. Empty: it replaces dates.
    *
    * @generated from field: string parent = 8;
    */
@@ -780,7 +788,7 @@ export type RangeChange = Message<"tagma.ingest.v1.RangeChange"> & {
  * Use `create(RangeChangeSchema)` to create a new message.
  */
 export const RangeChangeSchema: GenMessage<RangeChange> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 15);
+  messageDesc(file_tagma_ingest_v1_quality_service, 14);
 
 /**
  * @generated from message tagma.ingest.v1.ComputeRowKeysRequest
@@ -800,7 +808,7 @@ export type ComputeRowKeysRequest = Message<"tagma.ingest.v1.ComputeRowKeysReque
  * Use `create(ComputeRowKeysRequestSchema)` to create a new message.
  */
 export const ComputeRowKeysRequestSchema: GenMessage<ComputeRowKeysRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 16);
+  messageDesc(file_tagma_ingest_v1_quality_service, 15);
 
 /**
  * @generated from message tagma.ingest.v1.ComputeRowKeysResponse
@@ -819,7 +827,7 @@ export type ComputeRowKeysResponse = Message<"tagma.ingest.v1.ComputeRowKeysResp
  * Use `create(ComputeRowKeysResponseSchema)` to create a new message.
  */
 export const ComputeRowKeysResponseSchema: GenMessage<ComputeRowKeysResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 17);
+  messageDesc(file_tagma_ingest_v1_quality_service, 16);
 
 /**
  * @generated from message tagma.ingest.v1.CheckRowsRequest
@@ -869,7 +877,7 @@ export type CheckRowsRequest = Message<"tagma.ingest.v1.CheckRowsRequest"> & {
  * Use `create(CheckRowsRequestSchema)` to create a new message.
  */
 export const CheckRowsRequestSchema: GenMessage<CheckRowsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 18);
+  messageDesc(file_tagma_ingest_v1_quality_service, 17);
 
 /**
  * @generated from message tagma.ingest.v1.CheckRowsResponse
@@ -975,7 +983,7 @@ export type CheckRowsResponse = Message<"tagma.ingest.v1.CheckRowsResponse"> & {
  * Use `create(CheckRowsResponseSchema)` to create a new message.
  */
 export const CheckRowsResponseSchema: GenMessage<CheckRowsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 19);
+  messageDesc(file_tagma_ingest_v1_quality_service, 18);
 
 /**
  * @generated from message tagma.ingest.v1.GetLoadEffectRequest
@@ -1016,6 +1024,13 @@ export type GetLoadEffectRequest = Message<"tagma.ingest.v1.GetLoadEffectRequest
    * @generated from field: optional uint64 at_least = 5;
    */
   atLeast?: bigint | undefined;
+
+  /**
+   * If true, `rows_ipc` would replace the dates or the orders that it has.
+   *
+   * @generated from field: bool covers = 6;
+   */
+  covers: boolean;
 };
 
 /**
@@ -1023,7 +1038,7 @@ export type GetLoadEffectRequest = Message<"tagma.ingest.v1.GetLoadEffectRequest
  * Use `create(GetLoadEffectRequestSchema)` to create a new message.
  */
 export const GetLoadEffectRequestSchema: GenMessage<GetLoadEffectRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 20);
+  messageDesc(file_tagma_ingest_v1_quality_service, 19);
 
 /**
  * @generated from message tagma.ingest.v1.GetLoadEffectResponse
@@ -1042,7 +1057,7 @@ export type GetLoadEffectResponse = Message<"tagma.ingest.v1.GetLoadEffectRespon
  * Use `create(GetLoadEffectResponseSchema)` to create a new message.
  */
 export const GetLoadEffectResponseSchema: GenMessage<GetLoadEffectResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 21);
+  messageDesc(file_tagma_ingest_v1_quality_service, 20);
 
 /**
  * One figure before and after a load.
@@ -1092,7 +1107,7 @@ export type LoadFigure = Message<"tagma.ingest.v1.LoadFigure"> & {
  * Use `create(LoadFigureSchema)` to create a new message.
  */
 export const LoadFigureSchema: GenMessage<LoadFigure> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 22);
+  messageDesc(file_tagma_ingest_v1_quality_service, 21);
 
 /**
  * Reports the data quality of loaded files: column statistics, rejected rows, and drift from the
@@ -1123,15 +1138,16 @@ export const QualityService: GenService<{
     output: typeof SettleProblemResponseSchema;
   },
   /**
-   * Lists the keys that a table with `next_file: range` has for a range of dates, or that a child
-   * table has for some parents, so that a client can delete those that its file lacks.
+   * Compares the files of one export with their table, before they are loaded: what they would
+   * replace, and whether they should be held. A call without rows returns the columns to send.
+   * Changes nothing, and returns no stored values.
    *
-   * @generated from rpc tagma.ingest.v1.QualityService.ListRangeKeys
+   * @generated from rpc tagma.ingest.v1.QualityService.CompareFiles
    */
-  listRangeKeys: {
-    methodKind: "unary";
-    input: typeof ListRangeKeysRequestSchema;
-    output: typeof ListRangeKeysResponseSchema;
+  compareFiles: {
+    methodKind: "client_streaming";
+    input: typeof CompareFilesRequestSchema;
+    output: typeof CompareFilesResponseSchema;
   },
   /**
    * Computes values of `_row_key` for a caller to whom `ListTables` returns no `row_key_secret`.

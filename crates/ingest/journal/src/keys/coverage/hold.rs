@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use tagma_core::{Message, message};
 
-use super::OLDER_EXPORT;
-use crate::read::computed_key::RowDigest;
+use super::super::row_keys::KeyHash;
 
 /// More consecutive days without a row suggest that a date outside them is wrong.
 const GAP_DAYS_MAX: i32 = 7;
@@ -18,7 +17,7 @@ const DAY_LOSS_PERCENT_MAX: u64 = 50;
 /// A row of the file or of the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct DatedKey {
-    pub(super) key: RowDigest,
+    pub(super) key: KeyHash,
     /// Days since 1970, in the table's zone.
     pub(super) day: i32,
     /// In the unit of the time column: days or microseconds.
@@ -62,13 +61,13 @@ impl ScopeChange {
     /// are those of the whole file, and `has_later_days` refers to the table.
     pub(super) fn new(
         file: &[DatedKey],
-        file_keys: &HashSet<RowDigest>,
+        file_keys: &HashSet<KeyHash>,
         stored: &[DatedKey],
         has_later_days: bool,
     ) -> Self {
         let start = file.iter().map(|row| row.time).min().unwrap_or(i64::MIN);
         let end = file.iter().map(|row| row.time).max().unwrap_or(i64::MAX);
-        let stored_keys: HashSet<RowDigest> = stored.iter().map(|row| row.key).collect();
+        let stored_keys: HashSet<KeyHash> = stored.iter().map(|row| row.key).collect();
         let mut days: BTreeMap<i32, DayChange> = BTreeMap::new();
         for row in file {
             let day = days.entry(row.day).or_default();
@@ -147,7 +146,7 @@ pub(super) struct FileChange {
     pub(super) has_computed_key: bool,
     /// Whether the time column has dates without a time of day.
     pub(super) has_only_dates: bool,
-    /// Whether the table is a child table, for which the age of files is compared instead of rows.
+    /// Whether it has the lines of orders, for which the age of files is compared instead of rows.
     pub(super) is_child: bool,
     /// Whether it would delete rows of a child table that it may only continue.
     pub(super) may_continue_parents: bool,
@@ -206,14 +205,20 @@ impl FileChange {
 
 /// Why a file is not loaded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Hold {
+pub enum Hold {
+    /// The table has rows after the file's last one.
     OlderExport,
     /// An older export by its name or modification time, whatever its rows are.
     OlderFile,
+    /// It may have only some lines of its orders.
     PartialParents,
+    /// It starts in the middle of a day.
     PartialDay,
+    /// One of its dates may be wrong.
     StrayDates,
+    /// The rows that it lacks may be those that cannot be parsed.
     RejectedRows,
+    /// It lacks many rows.
     UnusualDeletions,
     /// The caller may only add rows, so any deletion is unusual.
     DeletionsDenied,
@@ -221,9 +226,9 @@ pub(super) enum Hold {
 
 impl Hold {
     /// The value of `RangeChange.held`.
-    pub(super) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
-            Self::OlderExport | Self::OlderFile => OLDER_EXPORT,
+            Self::OlderExport | Self::OlderFile => "older_export",
             Self::PartialParents => "partial_parents",
             Self::PartialDay => "partial_day",
             Self::StrayDates => "stray_dates",
@@ -233,7 +238,7 @@ impl Hold {
     }
 
     /// `example` is the key of a parent that would lose rows.
-    pub(super) fn reason(self, example: &str) -> Message {
+    pub fn reason(self, example: &str) -> Message {
         match self {
             Self::OlderExport => message!(
                 "range_older_export",

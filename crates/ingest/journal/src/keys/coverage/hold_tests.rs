@@ -5,7 +5,7 @@ use super::*;
 /// A row with a key, at an hour of a day.
 fn row(key: u8, day: i32, hour: i64) -> DatedKey {
     DatedKey {
-        key: [key; 16],
+        key: KeyHash([key.into(); 3]),
         day,
         time: i64::from(day) * 24 + hour,
     }
@@ -63,7 +63,7 @@ fn an_older_file_of_a_child_table_is_held_for_its_age_even_if_it_only_adds_rows(
     let mut lines = change(&rows(0..3), &rows(0..2), true);
     lines.is_child = true;
     let held = lines.hold().expect("the file is older");
-    assert_eq!(held.name(), OLDER_EXPORT);
+    assert_eq!(held.name(), "older_export");
     assert!(held.reason("").text.contains("modification time"));
 }
 

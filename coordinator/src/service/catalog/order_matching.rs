@@ -1,0 +1,166 @@
+//! Keeps the matched orders of business events current (ADR 143).
+//!
+//! The leader compares an event again after its definition or its rows have changed. A request that
+//! changes small tables waits for that, and a job does it for the others.
+
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use tagma_core::{
+    LogIndex,
+    business_event::{BusinessEvent, EventSource},
+    catalog::{Catalog, SAFE_DEFAULTS_LEVEL},
+    schema::{Name, TableSchema},
+};
+use tokio::{sync::Mutex, time::timeout};
+
+use super::definitions::CatalogService;
+use crate::{
+    error::Result,
+    service::{
+        Context,
+        read::{
+            event_checks::stored_rows,
+            internal_sql::SMALL_ROWS_MAX,
+            line_searches::last_write,
+            order_matches::{can_match, matched_orders},
+            point::{ReadPoint, ReadRequest},
+        },
+    },
+};
+
+/// The longest time that a request waits.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// The job's pause after a comparison of an event, as a multiple of that comparison's duration.
+const PAUSE_FACTOR: u32 = 30;
+
+/// The last comparison of each business event.
+#[derive(Default)]
+struct Comparisons(parking_lot::Mutex<BTreeMap<Name, Arc<LastComparison>>>);
+
+/// Its lock lets one comparison of the event run at a time.
+type LastComparison = Mutex<Option<Comparison>>;
+
+struct Comparison {
+    /// The sources with its result.
+    sources: Vec<EventSource>,
+    /// Their tables. A new `max_age` changes the rows without a write.
+    tables: Vec<TableSchema>,
+    /// The index that it read; `None` if it failed.
+    index: Option<LogIndex>,
+    repeat_at: Instant,
+}
+
+/// The business events that have, or can have, matched orders.
+fn matching_events(catalog: &Catalog) -> Vec<&BusinessEvent> {
+    let mut events = catalog.business_events_at(catalog.applied);
+    events.retain(|event| {
+        let has_matches = event.sources.iter().any(|one| !one.matched.is_empty());
+        catalog.level >= SAFE_DEFAULTS_LEVEL && (has_matches || can_match(event))
+    });
+    events
+}
+
+fn tables_of(catalog: &Catalog, event: &BusinessEvent) -> Vec<TableSchema> {
+    let names = event.tables().into_iter();
+    names
+        .filter_map(|name| catalog.table_at(name.as_str(), catalog.applied).cloned())
+        .collect()
+}
+
+/// Waits briefly until the events with small tables have matched their current rows. After a
+/// failure or a timeout, the job does it.
+#[tagma_macros::boxed]
+pub(crate) async fn orders_matched(context: &Context) {
+    let catalog = context.catalog();
+    let events = matching_events(&catalog).into_iter();
+    let small = events.filter(|event| stored_rows(&catalog, event) <= SMALL_ROWS_MAX);
+    let small = Vec::from_iter(small.map(|event| event.name.clone()));
+    let _left_to_the_job = timeout(TIMEOUT, match_events(context, small, false)).await;
+}
+
+/// One pass of the job.
+///
+/// # Errors
+/// Those of the workers and of the sequencer.
+#[tagma_macros::boxed]
+pub(crate) async fn match_orders(context: &Context) -> Result<()> {
+    let catalog = context.catalog();
+    let names = matching_events(&catalog)
+        .into_iter()
+        .map(|event| event.name.clone());
+    match_events(context, names.collect(), true).await
+}
+
+/// With `pauses`, events that were compared recently are skipped.
+async fn match_events(context: &Context, names: Vec<Name>, pauses: bool) -> Result<()> {
+    let system = context.acting_for(Arc::default());
+    let comparisons = context.state::<Comparisons>();
+    let mut outcome = Ok(());
+    for name in names {
+        let own = Arc::clone(comparisons.0.lock().entry(name.clone()).or_default());
+        let mut last = own.lock().await;
+        let catalog = context.catalog();
+        let Some(event) = catalog.business_event_at(name.as_str(), catalog.applied) else {
+            continue;
+        };
+        let is_current = last.as_ref().is_some_and(|last| {
+            let is_paused = pauses && Instant::now() < last.repeat_at;
+            last.sources == event.sources
+                && last.tables == tables_of(&catalog, event)
+                && (is_paused || Some(last_write(&catalog, event)) <= last.index)
+        });
+        if is_current {
+            continue;
+        }
+        let started = Instant::now();
+        let compared = compare(&system, event, catalog.applied).await;
+        *last = Some(Comparison {
+            sources: compared.as_ref().unwrap_or(&event.sources).clone(),
+            tables: tables_of(&catalog, event),
+            index: compared.is_ok().then_some(catalog.applied),
+            repeat_at: Instant::now() + started.elapsed() * PAUSE_FACTOR,
+        });
+        // The other events are still compared.
+        outcome = outcome.and(compared.map(drop));
+    }
+    outcome
+}
+
+/// Compares the sources of `event` at `index` or later, stores what has changed, and returns
+/// the new sources.
+async fn compare(
+    context: &Context,
+    event: &BusinessEvent,
+    index: LogIndex,
+) -> Result<Vec<EventSource>> {
+    let read = ReadRequest {
+        at_least: Some(index),
+        ..ReadRequest::default()
+    };
+    let point = ReadPoint::resolve(context, &read).await?;
+    let mut sources = event.sources.clone();
+    for (source, matched) in sources
+        .iter_mut()
+        .zip(matched_orders(context, &point, event).await?)
+    {
+        source.matched = matched;
+    }
+    if sources != event.sources {
+        let store = |current: &mut BusinessEvent| {
+            if current.sources == event.sources {
+                current.sources.clone_from(&sources);
+            }
+        };
+        CatalogService::new(context.clone())
+            .update_event(&event.name, &store)
+            .await?;
+        context
+            .served_at(context.catalog().applied, TIMEOUT)
+            .await?;
+    }
+    Ok(sources)
+}
