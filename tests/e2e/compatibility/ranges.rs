@@ -46,10 +46,13 @@ fn a_range_of_level_8_is_undone_with_its_deletions_after_the_upgrade() -> Result
     runner.run_step("tagma load third.csv --table receipts")?;
     assert_eq!(numbers(&mut runner)?, [1, 4]);
     let listed = runner.run_step("tagma load list")?;
-for (file, expected) in [("second.csv", [1, 4]), ("third.csv", [1, 2])] {
-let load = items(&listed["loads"]).find(|load| load["file"] == file);
-runner.run_step(&format!("tagma load undo {}", load.context("no load")?["id"]))?;
-assert_eq!(numbers(&mut runner)?, expected);
+    for (file, expected) in [("second.csv", [1, 4]), ("third.csv", [1, 2])] {
+        let load = items(&listed["loads"]).find(|load| load["file"] == file);
+        runner.run_step(&format!(
+            "tagma load undo {}",
+            load.context("no load")?["id"]
+        ))?;
+        assert_eq!(numbers(&mut runner)?, expected);
     }
     Ok(())
 }

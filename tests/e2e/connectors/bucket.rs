@@ -143,9 +143,9 @@ fn an_older_range_is_held_until_its_deletions_are_allowed() -> Result<()> {
     put(
         &bucket,
         "c-1.csv",
-        "card,n,sold_on\nc1,1,2026-03-02\nc2,2,2026-03-02\n",
+        "card,n,sold_on\nc2,2,2026-03-02\nc3,3,2026-03-02\n",
     )?;
-    put(&bucket, "c-2.csv", "card,n,sold_on\nc3,3,2026-03-02\n")?;
+    put(&bucket, "c-2.csv", "card,n,sold_on\nc4,4,2026-03-02\n")?;
     client.ask(&RUN)?;
     check_rows(client, "sales", 4)
 }

@@ -122,7 +122,7 @@ fn a_replayed_row_is_hidden_by_a_later_export() -> Result<()> {
             till_file(&shop, name, rows)?
         ))?;
     }
-    shop.apply(&[&TILL.replace("amount: int", "amount: 'decimal(18,1)'")])?;
+    shop.apply(&[&TILL.replace("amount: int", "amount: 'decimal(21,1)'")])?;
     shop.run("dead-letter replay --table=till")?;
     assert_eq!(till_amounts(&shop)?, "1, 2.5, 3");
     Ok(())

@@ -56,26 +56,29 @@ fn an_order_in_two_sources_counts_once_for_its_known_customer() -> Result<()> {
 }
 
 #[test]
-fn new_matches_refresh_tags_and_leave_a_saved_plan_valid() -> Result<()> {
+fn new_matches_are_no_new_definition_and_reach_tags() -> Result<()> {
     let tag = "tag: spent\naggregate: {table: purchase, function: sum, column: amount}\n";
     let shop = Shop::start(&[
         MEMBER,
         &table("web"),
         &table("till"),
         &event(&["web", "till"]),
-        tag,
     ])?;
     let load_twice = |row: &str| -> Result<()> {
         shop.load("web", &format!("{HEADER}{row}"))?;
         shop.load("till", &format!("{HEADER}{row}")).map(drop)
     };
     load_twice("ann,2025-03-02,W1,,100\n")?;
-    let segment = shop.file("segment.yaml", "{segment: spenders, expr: spent = 130}")?;
+    let segment = shop.file("segment.yaml", "{segment: spenders, expr: TRUE}")?;
     let plan = shop.file("plan.json", "")?;
     shop.run(&format!("plan -f {segment} --out {plan}"))?;
     load_twice("ann,2025-03-03,W2,,30\n")?;
     shop.run(&format!("apply --plan {plan}"))?;
+
+    shop.apply(&[tag])?;
     assert_eq!(shop.client.count("spent = 130")?, 1);
+    load_twice("ann,2025-03-04,W3,,4\n")?;
+    assert_eq!(shop.client.count("spent = 134")?, 1);
     Ok(())
 }
 

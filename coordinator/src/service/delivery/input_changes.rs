@@ -11,6 +11,7 @@ use tagma_core::{
     catalog::{Catalog, DataObject, Producer, ProducerId, Published, TagState},
     schema::{Name, TableKind, TagDefinition},
     segment::{Expr, lists, references},
+    sql_views::without_matched_orders,
     time::MICROS_PER_SECOND,
 };
 use tagma_delivery::{InputChange, LoadShare, WaveCause};
@@ -258,7 +259,8 @@ pub(super) fn input_definitions(catalog: &Catalog, expr: &str) -> BTreeMap<Strin
     let mut found = BTreeMap::new();
     for tag in &read.tags {
         let values = Vec::from_iter(tag.rules.iter().map(|rule| rule.value.to_text()));
-        let definition = format!("{}\n{}", tag.executed_sql(), values.join("\n"));
+        let sql = without_matched_orders(tag.executed_sql());
+        let definition = format!("{sql}\n{}", values.join("\n"));
         found.insert(format!("tag {}", tag.name), definition);
     }
     for (position, expr) in read.exprs.iter().enumerate() {

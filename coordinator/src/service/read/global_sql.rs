@@ -287,7 +287,8 @@ impl SqlSnapshot {
             events: &self.events,
             metrics: self.metrics.as_deref().unwrap_or_default(),
         };
-        let scope = scope.at_level(level);
+        let zone = planned.zone;
+        let scope = scope.at_level(level).in_zone(zone.name());
         let mut metrics = String::new();
         if self.metrics.is_some() {
             metrics = declare_metrics(&mut summary, &scope, level)?;

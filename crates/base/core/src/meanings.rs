@@ -88,6 +88,7 @@ pub fn changes_of_expr(expr: &Expr, scope: &dyn Scope, zone: &str) -> BTreeSet<M
     let before = AtLevel {
         scope,
         level: SAFE_DEFAULTS_LEVEL - 1,
+        zone: None,
     };
     meaning_changes(expr, &before, SOME_TIME, zone).unwrap_or_default()
 }
@@ -178,6 +179,18 @@ pub fn differs_by_zero(expr: &Expr, catalog: &Catalog, scope: &dyn Scope, zone: 
 pub struct AtLevel<'a> {
     pub(crate) scope: &'a dyn Scope,
     pub(crate) level: u32,
+    pub(crate) zone: Option<&'a str>,
+}
+
+impl<'a> AtLevel<'a> {
+    /// This scope for a query in `zone`.
+    #[must_use]
+    pub fn in_zone(self, zone: &'a str) -> Self {
+        Self {
+            zone: Some(zone),
+            ..self
+        }
+    }
 }
 
 macro_rules! delegate {
@@ -193,6 +206,10 @@ impl Scope for AtLevel<'_> {
         self.level
     }
 
+    fn cluster_zone(&self) -> Option<&str> {
+        self.zone.or_else(|| self.scope.cluster_zone())
+    }
+
     delegate! {
         tag(name: &str) -> Option<TagSlot>;
         tag_version(newest: &TagSlot, choice: VersionChoice) -> VersionLookup;
@@ -202,7 +219,6 @@ impl Scope for AtLevel<'_> {
         list_names() -> Vec<String>;
         table(name: &str) -> Option<TableSchema>;
         table_names() -> Vec<String>;
-        cluster_zone() -> Option<&str>;
         business_event(name: &str) -> Option<BusinessEvent>;
         business_event_names() -> Vec<String>;
         metric(name: &str) -> Option<Metric>;

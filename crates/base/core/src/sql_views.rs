@@ -21,6 +21,8 @@ use crate::{
 };
 
 const DECLARATION: &str = "SET VIEW ";
+/// The start of the comment in a view that has a hash of its matched orders.
+const MATCHES_COMMENT: &str = " /* matches ";
 
 /// Precedes the name of a metric that is declared like a view, as `SELECT aggregate FROM event`.
 pub const METRIC_PREFIX: &str = "metric:";
@@ -127,7 +129,15 @@ fn declare_events(
             if event.uses_related_tables() {
                 // Append a hash, so that the text changes whenever the derived tables that it names
                 // do.
-                text += &format!(" /* {:016x} */", digest(event));
+                let mut sources = event.sources.clone();
+                let matches = sources
+                    .iter_mut()
+                    .map(|one| std::mem::take(&mut one.matched));
+                let matches = Vec::from_iter(matches);
+                text += &format!(" /* {:016x} */", digest(&sources));
+                if matches.iter().any(|one| !one.is_empty()) {
+                    text += &format!("{MATCHES_COMMENT}{:016x} */", digest(&matches));
+                }
             }
             expanded.sql += &declaration(&view, &text);
             expanded.events.insert(event.name.clone());
@@ -147,9 +157,17 @@ fn repeats_orders(lines: &Expansion, summary: &SqlSummary, scope: &dyn Scope) ->
         && tables.all(|table| table.column(ORDER_AMOUNT).is_none())
 }
 
-/// The FNV-1a hash of an event's sources.
-fn digest(event: &BusinessEvent) -> u64 {
-    let bytes = rmp_serde::to_vec_named(&event.sources).expect("sources can be serialized");
+/// Expanded SQL without the hashes of matched orders, which change with the rows.
+pub fn without_matched_orders(sql: &str) -> String {
+    let mut parts = sql.split(MATCHES_COMMENT);
+    let first = parts.next();
+    let later = parts.map(|part| part.split_once(" */").map_or(part, |(_, rest)| rest));
+    first.into_iter().chain(later).collect()
+}
+
+/// A stable hash of the sources of an event, or of their matched orders.
+fn digest(value: &impl serde::Serialize) -> u64 {
+    let bytes = rmp_serde::to_vec_named(value).expect("sources can be serialized");
     bytes.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     })

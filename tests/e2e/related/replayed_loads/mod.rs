@@ -3,12 +3,14 @@
 mod model;
 mod source;
 
+use std::time::Duration;
+
 use anyhow::{Context, Result, ensure};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tagma_core::time::print_date;
 use tagma_tests::{
     findings::{Named, command, test_seed},
-    harness::{has_crash_points, wait_until},
+    harness::{has_crash_points, wait_within},
 };
 
 use self::{
@@ -56,6 +58,7 @@ sources:
 ";
 
 const STEPS: usize = 40;
+const SETTLING: Duration = Duration::from_secs(60);
 /// The days of the source are this far apart, so that no test is near a limit of `max_age`.
 const DAYS_APART: i32 = 4;
 
@@ -193,7 +196,7 @@ impl Run {
 
     /// Hides the oldest orders of the web shop, or restores them.
     fn limit_age(&mut self) -> Result<()> {
-        self.first_day = *[0, 0, 2, 3].choose(&mut self.rng).context("no day")?;
+        self.first_day = *[0, 0, 0, 2, 3].choose(&mut self.rng).context("no day")?;
         let days = DAYS_APART * (DAYS - self.first_day).cast_signed() + DAYS_APART / 2;
         self.command(&["max-age", "table", "web", &format!("{days}d"), "--yes"])
     }
@@ -211,7 +214,10 @@ impl Run {
 
     fn check(&self) -> Result<()> {
         let state = State::replay(&self.exports, self.first_day);
-        for table in Table::ALL {
+        // An order that moves from an expired day to a later one has lost its lines, until the
+        // limit is raised.
+        let is_exact = |table: &Table| *table != Table::Items || self.first_day == 0;
+        for table in Table::ALL.into_iter().filter(is_exact) {
             let sql = format!("SELECT number * 1000 + amount AS n FROM {}", table.name());
             self.expect(&sql, &state.rows(table))?;
         }
@@ -238,7 +244,7 @@ impl Run {
 
     /// After a restart or a longer `max_age`, jobs move the lines and match the orders.
     fn expect(&self, sql: &str, expected: &[u32]) -> Result<()> {
-        wait_until(&format!("`{sql}` gives {expected:?}"), || {
+        wait_within(SETTLING, &format!("`{sql}` gives {expected:?}"), || {
             let found = self.numbers(sql)?;
             Ok((found == expected)
                 .then_some(())

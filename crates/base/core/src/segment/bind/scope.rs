@@ -58,7 +58,11 @@ pub trait Scope {
     where
         Self: Sized,
     {
-        AtLevel { scope: self, level }
+        AtLevel {
+            scope: self,
+            level,
+            zone: None,
+        }
     }
     /// The business event of that name. It is not among the tables.
     fn business_event(&self, _name: &str) -> Option<BusinessEvent> {
