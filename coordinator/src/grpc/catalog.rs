@@ -583,6 +583,9 @@ fn table(declared: &DeclaredTable) -> Table {
         event_display: events.collect(),
         parent,
         guests_by: guests.map(|guests| names(&guests.by)).unwrap_or_default(),
+        guests_regrouped_by: guests
+            .map(|guests| names(&guests.regrouped_by))
+            .unwrap_or_default(),
         has_guests: declared.has_guests,
         next_file: (table.next_file.as_ref().map_or("", |one| one.name())).to_owned(),
         range_scope: table.range_scope().iter().map(Name::to_string).collect(),

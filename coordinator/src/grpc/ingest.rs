@@ -14,13 +14,13 @@ use tagma_proto::{
     channel::GrpcChannel,
     pb::ingest::v1::{
         Ack, AwaitMergesRequest, AwaitMergesResponse, CloseLoadRequest, CloseLoadResponse,
-        ListLoadsRequest, ListLoadsResponse, ListProducersRequest, ListProducersResponse, Load,
-        OpenLoadRequest, OpenLoadResponse, OpenProducerRequest, OpenProducerResponse, Producer,
-        QuarantineReport, QuarantinedValue, ReplaceTableRequest, ReplaceTableResponse, Row,
-        StreamRequest, StreamResponse, UndoLoadRequest, UndoLoadResponse, WaitingRows,
-        WriteRequest, WriteResponse, ingest_service_client::IngestServiceClient,
-        ingest_service_server::IngestService, stream_request::Message as Sent,
-        stream_response::Message as Answer, value::Kind,
+        CoverLoadsRequest, CoverLoadsResponse, ListLoadsRequest, ListLoadsResponse,
+        ListProducersRequest, ListProducersResponse, Load, OpenLoadRequest, OpenLoadResponse,
+        OpenProducerRequest, OpenProducerResponse, Producer, QuarantineReport, QuarantinedValue,
+        ReplaceTableRequest, ReplaceTableResponse, Row, StreamRequest, StreamResponse,
+        UndoLoadRequest, UndoLoadResponse, WaitingRows, WriteRequest, WriteResponse,
+        ingest_service_client::IngestServiceClient, ingest_service_server::IngestService,
+        stream_request::Message as Sent, stream_response::Message as Answer, value::Kind,
     },
 };
 use tokio::sync::watch;
@@ -31,7 +31,7 @@ use super::{
     forward::{Forwarder, forwarded, relayed},
     guard::{FirstRequests, PerCaller, WriteAdmission, caller},
     quality,
-    replace_table::replace_table,
+    replace_table::{cover_loads, replace_table},
 };
 use crate::{
     error::Error,
@@ -379,6 +379,15 @@ impl IngestService for Ingest {
     ) -> Result<Response<ReplaceTableResponse>, Status> {
         let service = self.service.acting_for(caller(&request)?);
         let here = |request| replace_table(&service, request);
+        self.forwarder.led(request, here).await
+    }
+
+    async fn cover_loads(
+        &self,
+        request: Request<CoverLoadsRequest>,
+    ) -> Result<Response<CoverLoadsResponse>, Status> {
+        let service = self.service.acting_for(caller(&request)?);
+        let here = |request| cover_loads(&service, request);
         self.forwarder.led(request, here).await
     }
 

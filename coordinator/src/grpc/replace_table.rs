@@ -1,31 +1,55 @@
-//! `IngestService.ReplaceTable` on the wire.
+//! `IngestService.ReplaceTable` and `CoverLoads` on the wire. Both run on the leader.
 
 use tagma_core::{catalog::ProducerId, schema::Name};
-use tagma_proto::pb::ingest::v1::{ReplaceTableRequest, ReplaceTableResponse};
+use tagma_proto::pb::ingest::v1::{
+    CoverLoadsRequest, CoverLoadsResponse, ReplaceTableRequest, ReplaceTableResponse,
+};
 use tonic::Status;
 
 use super::convert::{invalid, status};
 use crate::service::{IngestService, PartialReplacement, ReplaceRequest, orders_matched};
 
-/// Runs on the leader.
+fn ids(loads: Vec<u64>) -> Vec<ProducerId> {
+    loads.into_iter().map(ProducerId).collect()
+}
+
+pub(super) async fn cover_loads(
+    service: &IngestService,
+    request: CoverLoadsRequest,
+) -> Result<CoverLoadsResponse, Status> {
+    if request.loads.is_empty() {
+        return Err(invalid("`loads` must name at least one load"));
+    }
+    let covering = service.replace_table(ReplaceRequest {
+        table: Name::new(&request.table).map_err(|e| invalid(e.to_string()))?,
+        loads: ids(request.loads),
+        allow_deletions: request.allow_deletions,
+        keep_newer: false,
+        partial: Some(PartialReplacement {
+            kept: ids(request.kept_loads),
+            expected_deletions: request.expected_deletions,
+            only_adds: request.only_adds,
+        }),
+    });
+    let outcome = covering.await.map_err(status)?;
+    orders_matched(service.context()).await;
+    Ok(CoverLoadsResponse {
+        log_index: outcome.index.0,
+        deleted: outcome.deleted,
+        rejected: outcome.rejected,
+    })
+}
+
 pub(super) async fn replace_table(
     service: &IngestService,
     request: ReplaceTableRequest,
 ) -> Result<ReplaceTableResponse, Status> {
-    let ids = |loads: Vec<u64>| Vec::from_iter(loads.into_iter().map(ProducerId));
-    let is_partial = !request.partial_loads.is_empty();
-    if is_partial && !request.loads.is_empty() {
-        return Err(invalid("set either `loads` or `partial_loads`"));
-    }
     let replacing = service.replace_table(ReplaceRequest {
         table: Name::new(&request.table).map_err(|e| invalid(e.to_string()))?,
-        loads: ids([request.loads, request.partial_loads].concat()),
+        loads: ids(request.loads),
         allow_deletions: request.allow_deletions,
         keep_newer: request.keep_newer,
-        partial: is_partial.then(|| PartialReplacement {
-            kept: ids(request.kept_loads),
-            expected_deletions: request.expected_deletions,
-        }),
+        partial: None,
     });
     let outcome = replacing.await.map_err(status)?;
     orders_matched(service.context()).await;

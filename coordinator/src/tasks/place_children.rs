@@ -4,6 +4,7 @@
 //! no progress: the first round of a term, and the one after a failure, examine all children.
 
 mod copies;
+mod guests;
 mod round;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -15,7 +16,7 @@ use tagma_core::{
 };
 use tokio::time::{Instant, sleep};
 
-use self::round::Round;
+use self::{guests::RegroupedTables, round::Round};
 use super::runner::{Job, until};
 use crate::{
     error::Result,
@@ -62,9 +63,11 @@ pub(super) async fn run(job: &Job) {
     let context = &job.context;
     let placement = ChildPlacement::shared(context);
     let mut finished = FinishedRounds::new();
+    let mut regrouped = RegroupedTables::default();
     let mut rest = Duration::ZERO;
     loop {
-        let is_due = |catalog: &Catalog| has_changed(catalog, &finished);
+        let is_due =
+            |catalog: &Catalog| has_changed(catalog, &finished) || regrouped.is_due(catalog);
         let changed = async {
             sleep(rest).await;
             until(context, &is_due).await;
@@ -75,7 +78,11 @@ pub(super) async fn run(job: &Job) {
         }
         let work = async {
             let started = Instant::now();
-            let outcome = place_all(context, &placement, &mut finished).await;
+            // The lines of a regrouped order follow it in the same pass.
+            let moved = regrouped.regroup(context).await;
+            let outcome = place_all(context, &placement, &mut finished)
+                .await
+                .and(moved);
             rest = (started.elapsed() * REST_FACTOR).clamp(REST_MIN, REST_MAX);
             outcome
         };

@@ -81,7 +81,7 @@ Identity | lookup | Resolve FindPeople Explain |
 Identity | edit_identity | ListQuarantined | Merge Unmerge Lift Unbind Release Reresolve
 Identity | edit_identity | ListShared | RepairSeparations
 Ingest | load | ListLoads ListProducers | OpenLoad CloseLoad OpenProducer Write Stream
-Ingest | load | | AwaitMerges UndoLoad ReplaceTable
+Ingest | load | | AwaitMerges UndoLoad ReplaceTable CoverLoads
 Insight | count | Distribution Tgi Compare Funnel Retention SuggestValues |
 Link | | | ResolveLink RecordClick
 List | browse | ListLists |

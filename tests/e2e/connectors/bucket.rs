@@ -147,7 +147,10 @@ fn an_older_range_is_held_until_its_deletions_are_allowed() -> Result<()> {
     )?;
     put(&bucket, "c-2.csv", "card,n,sold_on\nc4,4,2026-03-02\n")?;
     client.ask(&RUN)?;
-    check_rows(client, "sales", 4)
+    check_rows(client, "sales", 4)?;
+    put(&bucket, "c-3.csv", "card,n,sold_on\nc5,5,2026-03-02\n")?;
+    client.ask(&RUN)?;
+    check_rows(client, "sales", 5)
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use super::shop::{EVENT, ITEMS, ORDER_HEADER, ORDERS, Shop, TABLES, expect_text, tables_with};
+use crate::uploads::api::{Files, table};
 
 const TILL: &str = "
 identifier: member
@@ -37,6 +38,13 @@ fn the_part_files_of_a_day_replace_it_together() -> Result<()> {
 
     // A late part joins those that are loaded.
     let third = file("a-3.csv", "eve,2025-03-01,5\n")?;
+    let held = shop
+        .client
+        .refused_after_output(&["load", &third, "--table=till"])?;
+    assert!(
+        held.message.contains("a further part of an export"),
+        "{held:?}"
+    );
     shop.run(&format!("load {first} {second} {third} --table=till"))?;
     assert_eq!(till_amounts(&shop)?, "1, 2, 3, 4, 5");
 
@@ -185,5 +193,81 @@ fn guests_by_implies_table_wide_keys() -> Result<()> {
     expect_text(&shop.run("table show sales")?, "\"key_scope\":\"table\"")?;
     shop.load("sales", "no,member,day\n1,bob,2025-03-01\n")?;
     assert_eq!(shop.sql("SELECT count(*) AS n FROM sales")?, "2");
+    Ok(())
+}
+
+/// A flat table with a row per line, and its event.
+const LINES: &str = "
+identifier: member
+priority: 1
+---
+table: lines
+kind: keyed
+key: [id]
+key_scope: table
+time: at
+identifiers: {member: member}
+columns: {id: int, number: int, at: timestamp, paid: int}
+next_file: changes
+---
+business_event: purchase
+kind: purchase
+sources: [{table: lines, occurrence: number, amount: paid}]
+";
+
+/// Lines of a price of 1. Each five are an order, and each 30 a day.
+fn lines(ids: impl IntoIterator<Item = u32>) -> String {
+    let mut csv = "member,id,number,at,paid\n".to_owned();
+    for id in ids {
+        csv += &format!("ann,{id},{},2025-03-0{} 10:00:00,1\n", id / 5, 1 + id / 30);
+    }
+    csv
+}
+
+#[test]
+fn a_flat_export_replaces_the_lines_of_its_orders() -> Result<()> {
+    let shop = Shop::start(&[LINES])?;
+    shop.load("lines", &lines(0..10))?;
+    // One changed line is not a whole order.
+    shop.load("lines", &lines([7]))?;
+    assert_eq!(shop.totals("sales")?, "10");
+    shop.load("lines", &lines(0..4))?;
+    assert_eq!(shop.totals("sales orders")?, "9 2");
+    Ok(())
+}
+
+#[test]
+fn an_older_export_of_changes_is_recognized_by_its_rows() -> Result<()> {
+    let shop = Shop::start(&[LINES])?;
+    shop.load("lines", &lines(0..60))?;
+    let older = shop.load("lines", &lines(0..30).replace(",1\n", ",2\n"));
+    assert!(format!("{:#}", older.unwrap_err()).contains("older export"));
+    assert_eq!(shop.totals("sales")?, "60");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_that_may_only_add_rows_still_records_its_days() -> Result<()> {
+    let shop = Shop::start_with_auth(&[TILL])?;
+    let load = |name: &str, rows: &str| -> Result<String> {
+        let file = till_file(&shop, name, rows)?;
+        shop.run(&format!("load {file} --table=till --allow-deletions"))?;
+        shop.last_load()
+    };
+    load("monday.csv", "ann,2025-03-01,1\nbob,2025-03-01,900\n")?;
+    let tuesday = load("tuesday.csv", "ann,2025-03-01,1\nann,2025-03-02,2\n")?;
+    let created = shop.run("token create clerk --role=marketer --permit=upload")?;
+    let files = Files::new(shop.client.endpoint(), created["secret"].as_str())?;
+    let rows = "member,day,amount\nann,2025-03-01,1\nann,2025-03-03,3\n";
+    let lacking = files.stage("lacking.csv", rows.as_bytes()).await?;
+    files.start(&lacking, table("till"), false).await?;
+    files.ended(&lacking).await?;
+    assert_eq!(till_amounts(&shop)?, "1, 2");
+
+    let whole = format!("{rows}ann,2025-03-02,2\n");
+    let whole = files.stage("wednesday.csv", whole.as_bytes()).await?;
+    files.load(&whole, table("till")).await?;
+    shop.undo(&tuesday)?;
+    assert_eq!(till_amounts(&shop)?, "1, 2, 3");
     Ok(())
 }

@@ -9,6 +9,7 @@ mod lines;
 mod order_identity;
 mod order_totals;
 mod order_warnings;
+mod regrouped_guests;
 mod rejections;
 mod removals;
 mod replayed_loads;

@@ -1,4 +1,4 @@
-//! An order is the same order whoever owns it: in two sources, and for its refunds.
+//! An order keeps its identity across people and guests: in two sources, and for its refunds.
 
 use anyhow::Result;
 
@@ -123,6 +123,13 @@ fn a_date_is_the_same_day_through_an_event_in_another_zone() -> Result<()> {
     let large = format!("EXISTS (SELECT 1 FROM purchase WHERE {march} AND amount >= 10)");
     assert_eq!(shop.client.count(&large)?, 2);
     assert_eq!(shop.totals("sales")?, "110");
+    let tag = format!(
+        "tag: spent\nkind: int\ntimezone: America/Denver\n\
+         sql: SELECT oneid, sum(amount) AS value FROM purchase WHERE {march} GROUP BY oneid"
+    );
+    shop.apply(&[&tag])?;
+    assert_eq!(shop.client.count("spent >= 10")?, 2);
+    assert_eq!(shop.client.count("spent = 1")?, 0);
     Ok(())
 }
 
@@ -190,5 +197,18 @@ fn the_lines_of_a_guest_are_one_imported_order() -> Result<()> {
     shop.client
         .ask(&["import", &shop.file("orders.csv", &csv)?, "--yes"])?;
     assert_eq!(shop.totals("orders")?, "50");
+    Ok(())
+}
+
+#[test]
+fn an_order_of_a_store_and_day_counts_once_in_two_sources() -> Result<()> {
+    let tables = ["web", "till"].map(|name| table(name).replace("[number]", "[state, at, number]"));
+    let event =
+        event(&["web", "till"]).replace("occurrence: number", "occurrence: [state, at, number]");
+    let shop = Shop::start(&[MEMBER, &tables[0], &tables[1], &event])?;
+    shop.load("web", &format!("{HEADER},2025-03-02,7,north,100\n"))?;
+    let till = "ann,2025-03-02,7,north,100\nbob,2025-03-02,7,south,100\n";
+    shop.load("till", &format!("{HEADER}{till}"))?;
+    assert_eq!(shop.totals("sales orders")?, "200 2");
     Ok(())
 }

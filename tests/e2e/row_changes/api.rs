@@ -136,7 +136,6 @@ impl Api {
             table: table.to_owned(),
             loads: loads.to_vec(),
             allow_deletions,
-            ..ReplaceTableRequest::default()
         };
         self.runtime.block_on(async {
             let mut ingest = IngestServiceClient::new(connect(self.server.client().endpoint())?);

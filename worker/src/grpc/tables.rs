@@ -1,7 +1,7 @@
 //! Converts a declared table from its wire type to a schema.
 
 use tagma_core::schema::{
-    Column, ColumnType, KeyScope, Name, Parent, ParentLink, TableKind, TableSchema,
+    Column, ColumnType, Guests, KeyScope, Name, Parent, ParentLink, TableKind, TableSchema,
 };
 use tagma_proto::pb::catalog::v1 as pb;
 
@@ -59,6 +59,19 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         });
         let time = Some(parent.time_type.as_str()).filter(|text| !text.is_empty());
         schema.add_child_columns(time.map(column_type).transpose()?);
+    }
+    if !table.guests_regrouped_by.is_empty() {
+        let names = |texts: &[String]| {
+            texts
+                .iter()
+                .map(|text| name(text))
+                .collect::<Result<Vec<_>, _>>()
+        };
+        schema.guests = Some(Guests {
+            regrouped_by: names(&table.guests_regrouped_by)?,
+            ..Guests::new(names(&table.guests_by)?)
+        });
+        schema.add_arrival_column();
     }
     Ok(schema)
 }

@@ -16,6 +16,8 @@ export default {
     "“{file}”未导入：它会删除一些行，而这些行可能在导入失败的文件中。请先更正那个文件，或不带它重新导入",
   range_rejected_after_load:
     "新数据已导入，但因有 {rejected:number} 行被拒绝，此前的 {deleted:number} 行尚未删除。请撤销导入并更正文件，或确认删除后重新导入",
+  range_may_be_a_part:
+    "{reason}。文件与这些日期已有的行都不重复：如果它是同一次导出的另一部分，请选择“只追加，不删除”",
   range_older_export: "表中已有更晚的数据，这个文件可能是较早导出的",
   range_older_file: "文件的修改时间或文件名中的日期早于表中已有的文件，这个文件可能是较早导出的",
   range_partial_parents:

@@ -80,6 +80,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         ingest::OpenProducerRequest => name;
         ingest::OpenProducerResponse => producer;
         ingest::ReplaceTableRequest => table allow_deletions;
+        ingest::CoverLoadsRequest => table allow_deletions;
         ingest::ReplayDeadLettersRequest => table load;
         ingest::UndoLoadRequest => producer;
         tagma_proto::pb::insight::v1::DeletePartnerRequest => name;

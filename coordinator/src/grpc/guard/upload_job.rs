@@ -15,8 +15,8 @@ use crate::service::Identity;
 const HEADER: &str = "tagma-upload-job";
 
 /// The RPCs that the job calls to write its rows, to undo them if it fails, and to compare them
-/// with the table.
-const ACTIONS: [&str; 15] = [
+/// with the table. It calls `CoverLoads` with `only_adds`.
+const ACTIONS: [&str; 16] = [
     "CatalogService/ListTables",
     "CatalogService/WidenColumn",
     "DeliveryPolicyService/RecordHeldRefusals",
@@ -25,6 +25,7 @@ const ACTIONS: [&str; 15] = [
     "IngestService/Write",
     "IngestService/CloseLoad",
     "IngestService/AwaitMerges",
+    "IngestService/CoverLoads",
     "IngestService/UndoLoad",
     "QualityService/CompareFiles",
     "QualityService/ComputeRowKeys",

@@ -54,12 +54,13 @@ fn response(
         files,
     }: ComparedExport,
 ) -> CompareFilesResponse {
+    let reason = files.reason();
     let ranges = files.days.into_iter().map(|days| DateRange {
         first_day: print_date(days.first),
         last_day: print_date(days.last),
         scope: days.values,
     });
-    let reason = files.hold.map(|hold| hold.reason(&files.example));
+
     let change = RangeChange {
         ranges: ranges.collect(),
         total: files.total,

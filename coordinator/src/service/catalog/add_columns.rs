@@ -168,6 +168,21 @@ impl CatalogService {
         Err(Error::new(ErrorKind::Unavailable, message))
     }
 
+    /// Groups the guests of each table by the orders of its purchases. Stored rows do not move.
+    ///
+    /// # Errors
+    /// Conflict if another definition has changed meanwhile; any error of the sequencer.
+    pub(crate) async fn regroup_guests(&self) -> Result<()> {
+        loop {
+            let catalog = self.context.catalog();
+            let Some(table) = catalog.table_to_regroup() else {
+                return Ok(());
+            };
+            self.extend(&catalog, table, "the column for regrouped guests")
+                .await?;
+        }
+    }
+
     /// Replaces a table's definition, unless any definition is newer than in `catalog`.
     async fn extend(&self, catalog: &Catalog, table: TableSchema, subject: &str) -> Result<()> {
         self.context.room.check()?;

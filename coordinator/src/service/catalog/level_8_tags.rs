@@ -59,7 +59,10 @@ fn rederived(catalog: &Catalog) -> Vec<TagDefinition> {
     let tags = catalog.tags.values();
     let mut found = Vec::new();
     for stored in tags.filter_map(|tag| tag.definitions.current()) {
-        if changes_of_tag(stored, &summarize_tag(stored), &staged, zone).is_empty() {
+        // The expansion of an event also changes, if its dates are in another zone than the tag.
+        if stored.events.is_empty()
+            && changes_of_tag(stored, &summarize_tag(stored), &staged, zone).is_empty()
+        {
             continue;
         }
         let mut tag = stored.clone();

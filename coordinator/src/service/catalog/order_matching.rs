@@ -49,8 +49,8 @@ struct Comparison {
     sources: Vec<EventSource>,
     /// Their tables. A new `max_age` changes the rows without a write.
     tables: Vec<TableSchema>,
-    /// The index that it read; `None` if it failed.
-    index: Option<LogIndex>,
+    /// The index that it read, or why it failed.
+    index: Result<LogIndex>,
     repeat_at: Instant,
 }
 
@@ -111,21 +111,29 @@ async fn match_events(context: &Context, names: Vec<Name>, pauses: bool) -> Resu
             let is_paused = pauses && Instant::now() < last.repeat_at;
             last.sources == event.sources
                 && last.tables == tables_of(&catalog, event)
-                && (is_paused || Some(last_write(&catalog, event)) <= last.index)
+                && (is_paused
+                    || last
+                        .index
+                        .as_ref()
+                        .is_ok_and(|index| last_write(&catalog, event) <= *index))
         });
-        if is_current {
-            continue;
+        if !is_current {
+            let started = Instant::now();
+            let compared = compare(&system, event, catalog.applied).await;
+            *last = Some(Comparison {
+                sources: compared.as_ref().unwrap_or(&event.sources).clone(),
+                tables: tables_of(&catalog, event),
+                index: compared.map(|_| catalog.applied),
+                repeat_at: Instant::now() + started.elapsed() * PAUSE_FACTOR,
+            });
         }
-        let started = Instant::now();
-        let compared = compare(&system, event, catalog.applied).await;
-        *last = Some(Comparison {
-            sources: compared.as_ref().unwrap_or(&event.sources).clone(),
-            tables: tables_of(&catalog, event),
-            index: compared.is_ok().then_some(catalog.applied),
-            repeat_at: Instant::now() + started.elapsed() * PAUSE_FACTOR,
-        });
-        // The other events are still compared.
-        outcome = outcome.and(compared.map(drop));
+        // A failure is reported during its pause too. The other events are still compared.
+        if let Some(Comparison {
+            index: Err(error), ..
+        }) = &*last
+        {
+            outcome = Err(error.clone());
+        }
     }
     outcome
 }

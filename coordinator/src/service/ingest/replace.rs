@@ -70,6 +70,8 @@ pub(crate) struct PartialReplacement {
     pub(crate) kept: Vec<ProducerId>,
     /// The number of stored rows that the files lack, if none of their rows is rejected.
     pub(crate) expected_deletions: u64,
+    /// Whether it is held if it would delete any row.
+    pub(crate) only_adds: bool,
 }
 
 type SharedOutcome = Shared<BoxFuture<'static, Result<ReplaceOutcome>>>;

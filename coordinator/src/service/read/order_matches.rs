@@ -1,5 +1,5 @@
-//! Finds the orders that two sources of a business event share, and the orders of refunds, whoever
-//! owns them (ADR 143). The queries join rows of different people, so they are global.
+//! Finds the orders that two sources of a business event share, and the orders of refunds, across
+//! owners (ADR 143). The queries join rows of different people, so they are global.
 
 use std::time::Duration;
 

@@ -560,7 +560,7 @@ impl Scope for StagedCatalog<'_> {
         self.catalog.level
     }
 
-    fn cluster_zone(&self) -> Option<&str> {
+    fn query_zone(&self) -> Option<&str> {
         Some(self.zone)
     }
 

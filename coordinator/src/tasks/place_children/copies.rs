@@ -1,4 +1,4 @@
-//! Writes child rows again, so that the sequencer stores them where their parents now are.
+//! Writes rows again, so that the sequencer stores them with their parents or their guests' orders.
 
 use std::{collections::BTreeMap, time::Duration};
 

@@ -206,8 +206,8 @@ impl Scope for AtLevel<'_> {
         self.level
     }
 
-    fn cluster_zone(&self) -> Option<&str> {
-        self.zone.or_else(|| self.scope.cluster_zone())
+    fn query_zone(&self) -> Option<&str> {
+        self.zone.or_else(|| self.scope.query_zone())
     }
 
     delegate! {

@@ -172,7 +172,7 @@ impl Scope for CatalogScope<'_> {
         self.catalog.level
     }
 
-    fn cluster_zone(&self) -> Option<&str> {
+    fn query_zone(&self) -> Option<&str> {
         Some(self.zone)
     }
 

@@ -45,6 +45,7 @@ pub use self::object::{JournalObject, ObjectLayout};
 pub use self::write::build::{BatchContext, BuiltBatch, ObjectDraft, build_batch};
 pub use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};
 pub use self::write::dead_row::DeadRow;
+pub use self::write::guest_rows::MisplacedGuests;
 pub use self::write::identifier_scanner::IdentifierScanner;
 pub use self::write::planned_rows::{PlannedRows, PlannedSearch};
 pub use self::write::prepare::Preparer;

@@ -307,6 +307,13 @@ impl ingest::ingest_service_server::IngestService for Fake {
         Err(Status::unimplemented("nothing is replaced here"))
     }
 
+    async fn cover_loads(
+        &self,
+        _: Request<ingest::CoverLoadsRequest>,
+    ) -> Result<Response<ingest::CoverLoadsResponse>, Status> {
+        Err(Status::unimplemented("nothing is replaced here"))
+    }
+
     async fn list_loads(
         &self,
         _: Request<ingest::ListLoadsRequest>,

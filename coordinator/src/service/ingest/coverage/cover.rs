@@ -82,7 +82,7 @@ impl IngestService {
         let table = table.ok_or_else(|| Error::unknown("table", name.as_str(), None))?;
         let Some(rule) = cover_rule(&catalog, table) else {
             let message = format!(
-                "`partial_loads` requires a table whose files replace dates or the lines of \
+                "`CoverLoads` requires a table whose files replace dates or the lines of \
                  orders: check the `next_file` of `{name}`"
             );
             return Err(Error::new(ErrorKind::Invalid, message));
@@ -98,9 +98,11 @@ impl IngestService {
         let deleted = covered.coverage.deleted;
         let states = loads.iter().filter_map(|load| catalog.producers.get(load));
         let rejected = states.map(|state| state.rejected).sum();
-        if rejected > 0 && deleted > partial.expected_deletions {
+        let denied = (partial.only_adds && deleted > 0).then_some(Hold::DeletionsDenied);
+        let is_unexpected = rejected > 0 && deleted > partial.expected_deletions;
+        if let Some(hold) = denied.or(is_unexpected.then_some(Hold::RejectedRows)) {
             return Ok(ReplaceOutcome {
-                held: Some(Hold::RejectedRows.reason("").text),
+                held: Some(hold.name().to_owned()),
                 rejected,
                 ..outcome(LogIndex::ZERO, deleted, false)
             });

@@ -57,7 +57,7 @@ impl BusinessEvent {
     /// # Errors
     /// [`BindError::Definition`] if the event does not fit the tables of `scope`.
     pub fn derived_tables(&self, scope: &dyn Scope) -> Result<Vec<TableSchema>, BindError> {
-        self.derived_tables_in(scope, scope.cluster_zone())
+        self.derived_tables_in(scope, scope.query_zone())
     }
 
     /// [`Self::derived_tables`] for a query in `query_zone`; `None`: in the zone of each table.

@@ -124,7 +124,7 @@ pub fn expand(
     scope: &dyn Scope,
     read: &EventRead,
 ) -> Result<Expansion, BindError> {
-    expand_in_zone(event, scope, read, DEFAULT_ZONE, scope.cluster_zone())
+    expand_in_zone(event, scope, read, DEFAULT_ZONE, scope.query_zone())
 }
 
 /// As [`expand`], for a query in `query_zone`. The inputs of derived tables get `zone` if they have

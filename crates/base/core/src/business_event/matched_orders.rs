@@ -1,4 +1,4 @@
-//! The orders that a source shares with another source, or with its refunds, whoever owns them.
+//! The orders that a source shares with another source, or with its refunds, across owners.
 //!
 //! A shard sees only its own people, so the leader compares the sources and stores the result in
 //! the business event. Documents have no key for it (ADR 143).

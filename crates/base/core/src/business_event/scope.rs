@@ -126,7 +126,7 @@ impl Scope for EventScope<'_> {
         self.catalog.level
     }
 
-    fn cluster_zone(&self) -> Option<&str> {
+    fn query_zone(&self) -> Option<&str> {
         Some(self.catalog.zone_at(self.index))
     }
 

@@ -107,9 +107,14 @@ impl Catalog {
             }
             Command::ChangePeople(change) => match &change.operation {
                 Some(PeopleOperation::Replace(replacement)) => vec![replacement.table.clone()],
-                // A covered row ranks as before, but a parent's key map also marks it as deleted.
+                // A covered row ranks as before, but the key map also marks it as deleted, for
+                // its children and against a late copy of a guest's row.
                 Some(PeopleOperation::Cover { table, coverage })
-                    if coverage.deleted > 0 && !self.children_of(table, index).is_empty() =>
+                    if coverage.deleted > 0
+                        && (!self.children_of(table, index).is_empty()
+                            || self
+                                .table_at(table.as_str(), index)
+                                .is_some_and(TableSchema::has_regrouped_guests)) =>
                 {
                     vec![table.clone()]
                 }

@@ -5,19 +5,20 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    SAFE_DEFAULTS_LEVEL,
     command::ApplyDocuments,
     history::History,
     level::{RELATED_TABLES_LEVEL, is_level_of_earlier_release},
     state::{Catalog, ProducerId},
 };
 use crate::{
-    business_event::BusinessEvent,
+    business_event::{BusinessEvent, EventKind},
     id::{LogIndex, Owners},
-    schema::{Derivation, Guests, Name, TableSchema},
+    schema::{ARRIVAL, Derivation, Guests, Name, TableSchema},
 };
 
-/// A request whose rows are copies of child rows, made because their parent row has moved to
-/// another person.
+/// A request whose rows are copies: of child rows whose parent has moved, or of regrouped guests'
+/// rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCopies {
     /// The position of the request in the batch.
@@ -105,8 +106,8 @@ impl Catalog {
             parent.is_some_and(|parent| is_defined(&parent.table)) && !is_defined(&table.name)
         });
         let mut tables = Vec::from_iter(defined.iter().chain(others).cloned());
-        for guests in tables.iter_mut().filter_map(|table| table.guests.as_mut()) {
-            guests.shards = self.guest_shards();
+        for table in &mut tables {
+            self.complete_guests(table);
         }
         for position in 0..tables.len() {
             let parent = tables[position].parent.as_ref();
@@ -115,6 +116,74 @@ impl Catalog {
             }
         }
         tables
+    }
+
+    /// Gives a table with guests what its document cannot state.
+    fn complete_guests(&self, table: &mut TableSchema) {
+        let Some(guests) = &mut table.guests else {
+            return;
+        };
+        guests.shards = self.guest_shards();
+        let current = self.tables.get(&table.name).and_then(History::current);
+        if let Some(known) = current.and_then(|current| current.guests.as_ref())
+            && guests.regrouped_by.is_empty()
+        {
+            guests.regrouped_by.clone_from(&known.regrouped_by);
+        }
+        if table.has_regrouped_guests() {
+            table.add_arrival_column();
+        }
+    }
+
+    /// A table whose `guests.by` splits the orders of a purchase across slots, with `regrouped_by`
+    /// set to the key of those orders; `None` if there is no such table.
+    pub fn table_to_regroup(&self) -> Option<TableSchema> {
+        let mut tables = self
+            .current_tables()
+            .filter(|_| self.level >= SAFE_DEFAULTS_LEVEL);
+        tables.find_map(|table| {
+            let guests = table
+                .guests
+                .as_ref()
+                .filter(|_| table.has_table_keys() && table.time.is_some())?;
+            let key = self.order_key(table)?;
+            let is_divided = guests.columns().iter().any(|name| !key.contains(name));
+            let has_name_clash = table
+                .source_columns()
+                .any(|one| one.name.as_str() == ARRIVAL);
+            (is_divided && !has_name_clash).then(|| TableSchema {
+                guests: Some(Guests {
+                    regrouped_by: key,
+                    ..guests.clone()
+                }),
+                ..table.clone()
+            })
+        })
+    }
+
+    /// The columns that identify an order wherever a purchase reads `table`, as its orders or as
+    /// their refunds. `None` if there are none, or if each row is an order.
+    fn order_key(&self, table: &TableSchema) -> Option<Vec<Name>> {
+        let events = self.business_events.values().filter_map(History::current);
+        let purchases = events.filter(|event| event.kind == EventKind::Purchase);
+        let own = purchases
+            .flat_map(|event| &event.sources)
+            .filter_map(|source| {
+                let mut parts = [Some(source), source.refund_table()].into_iter().flatten();
+                parts.find(|part| part.table == table.name)
+            });
+        let mut keys = own
+            .map(|part| &part.occurrence)
+            .filter(|key| !key.is_empty());
+        let mut shared = keys.next()?.clone();
+        keys.for_each(|key| shared.retain(|name| key.contains(name)));
+        shared.retain(|name| {
+            table
+                .column(name.as_str())
+                .is_some_and(|one| one.column_type.fits_key())
+        });
+        let has_lines = table.key.iter().any(|name| !shared.contains(name));
+        (has_lines && !shared.is_empty()).then_some(shared)
     }
 
     /// A table as it will be once `defined` are applied.

@@ -207,6 +207,10 @@ fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
     table.widen.remove(column);
     if let Some(guests) = &mut table.guests {
         guests.by.retain(|name| name != column);
+        // Use the key instead, so that `_arrival` stays internal.
+        if guests.regrouped_by.contains(column) {
+            guests.regrouped_by.clone_from(&table.key);
+        }
     }
     table.labels.columns.remove(column);
     table

@@ -260,7 +260,7 @@ pub(super) fn guests(
         );
         fields.fault(line, problem, "");
     }
-    Some(Guests { by, shards: 0 })
+    Some(Guests::new(by))
 }
 
 /// The value of `parent` in a document.

@@ -11,7 +11,8 @@ use crate::{id::LogIndex, schema::TableSchema};
 pub struct RelatedScan {
     /// The parent table.
     pub parent: TableSchema,
-    /// One of the parent's stored child tables; `None` if only parent rows are returned.
+    /// One of the parent's stored child tables; `None` if only parent rows are returned. For
+    /// [`RelatedRows::Listed`], it can be the parent itself.
     pub child: Option<TableSchema>,
     /// Which rows to return.
     pub rows: RelatedRows,

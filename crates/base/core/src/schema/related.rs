@@ -11,8 +11,8 @@ use crate::id::Owners;
 /// It is absent in an array table, and if the parent has no time.
 pub const PARENT_TIME: &str = "_parent_time";
 
-/// An internal integer column of a child table that stores its rows. In a row that was copied to
-/// follow its parent to another person, it is the `_seq` of the original. Otherwise it is null.
+/// An internal integer column of a table whose rows can be [copied](TableSchema::has_arrivals). In
+/// a copy, it is the `_seq` of the original. Otherwise it is null.
 pub const ARRIVAL: &str = "_arrival";
 
 /// The table whose rows a child table's rows belong to.
@@ -43,6 +43,35 @@ pub struct Guests {
     /// The number of shards that store guests, which never changes. 0 until
     /// [`crate::catalog::Catalog::inherit`] has set it.
     pub shards: u16,
+    /// The columns that take the place of `by`, because `by` divides the orders of a business
+    /// event. The leader sets them, and documents have no key for them. Empty: `by` applies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub regrouped_by: Vec<Name>,
+}
+
+impl Guests {
+    /// The setting of a document.
+    pub fn new(by: Vec<Name>) -> Self {
+        Self {
+            by,
+            shards: 0,
+            regrouped_by: Vec::new(),
+        }
+    }
+
+    /// The columns whose values decide where a guest's row is stored.
+    pub fn columns(&self) -> &[Name] {
+        if self.regrouped_by.is_empty() {
+            &self.by
+        } else {
+            &self.regrouped_by
+        }
+    }
+}
+
+fn internal_column(name: &str, column_type: ColumnType) -> Column {
+    let name = Name::new(name).expect("a valid name");
+    Column { name, column_type }
 }
 
 impl TableSchema {
@@ -62,12 +91,25 @@ impl TableSchema {
         }
     }
 
-    /// Whether the server fills the column: [`PARENT_TIME`] and [`ARRIVAL`] of a child table.
-    pub fn is_internal_column(&self, name: &str) -> bool {
-        self.parent_key().is_some() && [PARENT_TIME, ARRIVAL].contains(&name)
+    /// Whether its guests are stored by other columns than those of its document.
+    pub fn has_regrouped_guests(&self) -> bool {
+        self.guests
+            .as_ref()
+            .is_some_and(|guests| !guests.regrouped_by.is_empty())
     }
 
-    /// The columns that a source supplies: all but a child table's internal ones.
+    /// Whether the leader moves its rows by writing copies, so that it has the column [`ARRIVAL`].
+    pub fn has_arrivals(&self) -> bool {
+        self.parent_key().is_some() || self.has_regrouped_guests()
+    }
+
+    /// Whether the server fills the column: [`PARENT_TIME`] of a child table, or [`ARRIVAL`].
+    pub fn is_internal_column(&self, name: &str) -> bool {
+        (name == PARENT_TIME && self.parent_key().is_some())
+            || (name == ARRIVAL && self.has_arrivals())
+    }
+
+    /// The columns that a source supplies: all but the internal ones.
     pub fn source_columns(&self) -> impl Iterator<Item = &Column> {
         let columns = self.columns.iter();
         columns.filter(|column| !self.is_internal_column(column.name.as_str()))
@@ -76,16 +118,19 @@ impl TableSchema {
     /// Makes the internal columns of a child table its last ones, and sets its `time`.
     /// `parent_time` is the type of the parent's time column. It is idempotent.
     pub fn add_child_columns(&mut self, parent_time: Option<ColumnType>) {
-        let column = |name: &str, column_type| Column {
-            name: Name::new(name).expect("a valid name"),
-            column_type,
-        };
-        let time = parent_time.map(|column_type| column(PARENT_TIME, column_type));
+        let time = parent_time.map(|column_type| internal_column(PARENT_TIME, column_type));
         self.columns
-            .retain(|column| ![PARENT_TIME, ARRIVAL].contains(&column.name.as_str()));
+            .retain(|column| column.name.as_str() != PARENT_TIME);
         self.time = time.as_ref().map(|column| column.name.clone());
         self.columns.extend(time);
-        self.columns.push(column(ARRIVAL, ColumnType::Int));
+        self.add_arrival_column();
+    }
+
+    /// Makes [`ARRIVAL`] its last column. It is idempotent.
+    pub fn add_arrival_column(&mut self) {
+        self.columns
+            .retain(|column| column.name.as_str() != ARRIVAL);
+        self.columns.push(internal_column(ARRIVAL, ColumnType::Int));
     }
 
     /// The type of the time column.
@@ -93,13 +138,13 @@ impl TableSchema {
         Some(self.column(self.time.as_ref()?.as_str())?.column_type)
     }
 
-    /// Whether the column's values decide where rows are stored: a parent's key, or `guests.by`.
+    /// Whether the column decides where rows are stored: a parent's key, or a guest's order.
     pub fn is_placement_column(&self, name: &Name) -> bool {
         self.parent_key().is_some_and(|key| key.contains(name))
             || self
                 .guests
                 .as_ref()
-                .is_some_and(|one| one.by.contains(name))
+                .is_some_and(|one| one.columns().contains(name))
     }
 
     /// This table, or the stored tables that it is derived from, each once. The first one has the
@@ -163,10 +208,12 @@ impl TableSchema {
         Some(self.derived(name, self.columns.clone(), derivation))
     }
 
-    /// Moves a child table's internal columns behind columns that were added after them.
+    /// Moves the internal columns behind columns that were added after them.
     pub(super) fn keep_internal_columns_last(&mut self) {
         if self.parent_key().is_some() && self.column(ARRIVAL).is_some() {
             self.add_child_columns(self.time_type());
+        } else if self.has_regrouped_guests() {
+            self.add_arrival_column();
         }
     }
 }

@@ -304,16 +304,16 @@ fn replace(catalog: &Catalog, planned: &Replacement, rows: Option<RowChange>) ->
 }
 
 /// Every shard hides the covered rows, unless others may have taken their place since they were
-/// read: an undo or a replay brings back old rows, and a child row gets a new `_seq` when it moves.
+/// read: an undo or a replay brings back old rows, and a row gets a new `_seq` when it moves.
 fn cover(catalog: &Catalog, covered: &CoveredRows) -> Result<Parts> {
     let table = &covered.table;
     catalog.check_coverage(table, &covered.coverage)?;
     let schema = catalog.table_at(table.as_str(), catalog.applied);
-    let is_child = schema.is_some_and(|schema| schema.parent.is_some());
+    let can_have_copies = schema.is_some_and(|schema| schema.has_arrivals());
     let copier = catalog
         .stream(COPY_PRODUCER)
         .and_then(|id| catalog.producers.get(&id));
-    let has_copies = is_child && copier.is_some_and(|one| one.last_index > covered.read_at);
+    let has_copies = can_have_copies && copier.is_some_and(|one| one.last_index > covered.read_at);
     if has_copies || !catalog.keys_continue_from(table, covered.read_at) {
         let message = format!("the rows of table `{table}` keep changing: try again");
         return Err(Error::new(ErrorKind::Unavailable, message));

@@ -205,7 +205,11 @@ impl KeyMaps {
         let mut keys = map.keys_of(&write.columns)?;
         let copies_all = known_bug("bug.copies_outranked_children");
         let wins = write.copied_seqs().enumerate().map(|(row, seq)| {
-            copies_all || keys.hash(row).and_then(|key| map.winner_seq(key)) == Some(seq)
+            // The map takes the child of an erased person for a deletion, and that must be copied.
+            let key = keys
+                .hash(row)
+                .filter(|key| write.table.parent.is_some() || !map.is_deleted(*key));
+            copies_all || key.and_then(|key| map.winner_seq(key)) == Some(seq)
         });
         Ok(wins.collect())
     }

@@ -200,6 +200,13 @@ impl KeyMap {
         Some(self.state(key)?.winner?.seq)
     }
 
+    /// Whether the winner of a key is a deletion or a covered row.
+    pub(super) fn is_deleted(&self, key: KeyHash) -> bool {
+        self.state(key)
+            .and_then(|state| state.winner)
+            .is_some_and(|winner| winner.is_deletion)
+    }
+
     /// Sets the place of a key's winner, if that is still the row `seq`.
     pub(super) fn move_winner(&mut self, key: KeyHash, seq: i64, place: Place) {
         let mut state = self.state(key).unwrap_or_default();

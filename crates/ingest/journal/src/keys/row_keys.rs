@@ -168,12 +168,12 @@ impl<'a> NumberColumn<'a> {
         ))
     }
 
-    /// The `_arrival` of rows of `table`, which only a child has.
+    /// The `_arrival` of rows of `table`, which only a table with copies has.
     ///
     /// # Errors
     /// As [`RowKeys::new`].
     pub(super) fn arrivals(rows: &'a RecordBatch, table: &TableSchema) -> Result<Self> {
-        Self::new(rows, table.parent_key().map(|_| ARRIVAL))
+        Self::new(rows, table.has_arrivals().then_some(ARRIVAL))
     }
 
     pub(super) fn get(&self, row: usize) -> Option<i64> {

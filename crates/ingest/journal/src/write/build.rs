@@ -24,7 +24,7 @@ use tagma_store::Nonce;
 use super::{
     batch_rows::BatchRows,
     built_in_rows::MergeRow,
-    child_rows, deletions,
+    child_rows, deletions, guest_rows,
     request::PreparedWrite,
     section_draft::SectionDrafts,
     suppression::{ARRIVED_EARLY, SuppressionFilter},
@@ -135,6 +135,7 @@ pub fn build_batch(
     ground: &mut BatchContext,
     keys: &mut KeyMaps,
 ) -> Result<(BuiltBatch, ObjectDraft)> {
+    guest_rows::drop_outdated_copies(writes, keys)?;
     let suppressed = SuppressionFilter::new(&ground.map, ground.now_us).apply(writes)?;
     deletions::skip_unknown_people(writes, &ground.map)?;
     let mut changes = BatchChanges::new(ground.chain);

@@ -9,10 +9,22 @@ use arrow::{
     error::ArrowError,
     util::display::{ArrayFormatter, FormatOptions},
 };
-use tagma_core::{id::guest_slot, schema::Name};
+use bytes::Bytes;
+use tagma_cells::{columns::numbers, from_ipc};
+use tagma_core::{
+    ErrorKind,
+    catalog::Catalog,
+    id::{GUEST_SLOTS, guest_slot},
+    row_changes::{KeyScan, RowSet, RowSetBuilder, ScannedRows},
+    schema::{Guests, HIDDEN_COLUMNS, Name, TableSchema},
+};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::identifier_column::{IdentifierCell, IdentifierColumn};
+use super::{
+    identifier_column::{IdentifierCell, IdentifierColumn},
+    request::PreparedWrite,
+};
+use crate::{Error, KeyMaps, KeyReader};
 
 const SEPARATOR: char = '\u{1f}';
 
@@ -52,6 +64,94 @@ pub(super) fn slot(
         }
     }
     Ok(guest_slot(xxh3_64(text.as_bytes())))
+}
+
+/// Removes the copies of guests' rows whose original is no longer in effect, such as after an undo.
+/// A row of the same batch needs no check, because it outranks a copy by its arrival.
+///
+/// # Errors
+/// Internal if a table has no key map.
+pub(super) fn drop_outdated_copies(
+    writes: &mut [PreparedWrite],
+    keys: &KeyMaps,
+) -> crate::Result<()> {
+    for write in writes {
+        if write.copied().is_some() && write.table.has_regrouped_guests() {
+            write.retain_rows(keys.winning_originals(write)?)?;
+            write.ends.truncate(write.source_rows.len());
+        }
+    }
+    Ok(())
+}
+
+/// Finds the guests' rows in effect that were stored before their table was regrouped.
+pub struct MisplacedGuests {
+    scan: Option<KeyScan>,
+    by: Vec<Name>,
+    /// The columns of `by`, and the time.
+    required: Vec<Name>,
+    rows: RowSetBuilder,
+}
+
+impl MisplacedGuests {
+    /// For a table with table-wide keys.
+    pub fn new(catalog: &Catalog, table: &TableSchema) -> Self {
+        let by = table
+            .guests
+            .as_ref()
+            .map(Guests::columns)
+            .unwrap_or_default()
+            .to_vec();
+        let from = catalog.replaced_before(&table.name, None);
+        let required = Vec::from_iter(by.iter().chain(&table.time).cloned());
+        let scan = KeyScan {
+            columns: required.clone(),
+            ..KeyScan::new(table.clone(), from, ScannedRows::NotOutranked)
+        };
+        Self {
+            scan: Some(scan),
+            by,
+            required,
+            rows: RowSetBuilder::default(),
+        }
+    }
+
+    /// The `_seq` of the rows.
+    pub fn finish(self) -> RowSet {
+        self.rows.finish()
+    }
+
+    fn add_rows(&mut self, rows: &RecordBatch) -> Result<(), ArrowError> {
+        let [oneid, seq, ..] = HIDDEN_COLUMNS;
+        let seqs = numbers(rows, seq)?.values();
+        let required = Vec::from_iter(
+            self.required
+                .iter()
+                .filter_map(|name| rows.column_by_name(name.as_str())),
+        );
+        for (row, stored) in numbers(rows, oneid)?.values().iter().enumerate() {
+            // A row with a null in its key is an order of its own, in any slot. One without a
+            // time expires by its `_seq`, which a copy would change.
+            if GUEST_SLOTS.contains(stored)
+                && required.iter().all(|column| column.is_valid(row))
+                && slot(&self.by, rows, row, 0)? != *stored
+            {
+                self.rows.insert(seqs[row]);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl KeyReader for MisplacedGuests {
+    fn next_scan(&mut self) -> Option<KeyScan> {
+        self.scan.take()
+    }
+
+    fn add(&mut self, rows: Bytes) -> crate::Result<()> {
+        let added = from_ipc(rows).and_then(|rows| self.add_rows(&rows));
+        added.map_err(|error| Error::wrap(ErrorKind::Corrupt, &error))
+    }
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ pub(crate) mod dead_row;
 mod deletions;
 #[cfg(test)]
 pub(crate) mod fixture;
-mod guest_rows;
+pub(crate) mod guest_rows;
 mod hidden_columns;
 mod identifier_column;
 pub(crate) mod identifier_columns;

@@ -69,7 +69,7 @@ impl<'a> Preparer<'a> {
         let bytes = raw.bytes();
         refuse_long_position(&raw)?;
         let mut read = self.read(&raw, &table)?;
-        if table.parent_key().is_some() {
+        if table.has_arrivals() {
             read.rows = child_rows::checked_rows(&table, &read.rows, raw.copies.as_ref())?;
         }
         let (rows, dead) = (&read.rows, std::mem::take(&mut read.dead));
@@ -127,11 +127,14 @@ impl<'a> Preparer<'a> {
         write.account_type = deletions::account_type(&table, self.catalog);
         let is_child = table.parent_key().is_some();
         let is_resolved = table.kind.is_of_people() && write.raw.people.is_none() && !is_child;
-        let identifier_columns = self.identifier_columns(write, &rows, is_resolved)?;
+        let mut identifier_columns = self.identifier_columns(write, &rows, is_resolved)?;
+        let is_copy = write.copied().is_some();
+        // A copy stays a guest's row, even if an identifier that it kept is no longer blocked.
+        identifier_columns.retain(|_| !is_copy);
         let capacity = rows.num_rows() * identifier_columns.len();
         write.identifiers.reserve(capacity);
         let checks = Checks::of(&table, columns);
-        let needs_times = self.catalog.level >= SAFE_DEFAULTS_LEVEL;
+        let needs_times = self.catalog.level >= SAFE_DEFAULTS_LEVEL && !is_copy;
         let mut counts = Vec::with_capacity(rows.num_rows());
         let mut tally = Tally::new(identifier_columns.len());
         for (row, number) in numbers.into_iter().enumerate() {

@@ -7,6 +7,7 @@ use tagma_core::{
     OneId, ShardId,
     catalog::BatchRequest,
     id::{GUEST_SLOTS, guest_shard},
+    schema::Guests,
 };
 
 use super::BatchRows;
@@ -79,9 +80,7 @@ impl BatchRows<'_> {
         shards: &mut BTreeMap<ShardId, Addressed>,
     ) -> Result<(), ArrowError> {
         let guests = write.table.guests.as_ref();
-        let by = guests
-            .map(|guests| guests.by.as_slice())
-            .unwrap_or_default();
+        let by = guests.map(Guests::columns).unwrap_or_default();
         let slot = guest_rows::slot(by, &write.columns, row, write.source_rows[row])?;
         let number = self.number();
         let number = self.store(write, row, number, slot);
@@ -90,7 +89,7 @@ impl BatchRows<'_> {
         rows.take.push(row as u32);
         rows.hidden.push_unowned(slot, number);
         rows.hidden.name([]);
-        self.guests += 1;
+        self.guests += u64::from(write.copied().is_none());
         Ok(())
     }
 }

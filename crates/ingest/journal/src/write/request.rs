@@ -46,7 +46,7 @@ pub struct RawWrite {
     pub letters: Option<ReplayedLetters>,
     /// The OneID of each row of the outcomes table; `None` for rows that name identifiers.
     pub people: Option<Vec<OneId>>,
-    /// Set if the rows are copies of stored children, which move to their parents.
+    /// Set if the rows are copies of stored rows, which move to their parent or their order.
     pub copies: Option<CopiedRows>,
     /// Keeps its memory reserved while it is queued, even after the client has given up.
     pub reservation: Option<Arc<dyn std::fmt::Debug + Send + Sync>>,

@@ -40,8 +40,9 @@ use crate::{
     table::next_file::replaces_part,
 };
 
-/// The maximum number of objects that are downloaded and loaded together.
+/// The limits of the objects that are downloaded and loaded together.
 const PARTS_MAX: usize = 1_000;
+const PARTS_BYTES_MAX: u64 = 1 << 30;
 
 /// When objects that need no more work were modified, by URL and size.
 pub(super) type SeenObjects = BTreeMap<(String, u64), i64>;
@@ -267,9 +268,20 @@ impl BucketSource {
         let catalog = job.host.catalog();
         let table = catalog.table_at(job.document.table.as_str(), catalog.applied);
         let has_parts = table.is_some_and(replaces_part);
-        let groups =
-            new.chunk_by(|one, next| has_parts && found.were_written_together(&one.0, &next.0));
-        for objects in groups.flat_map(|group| group.chunks(PARTS_MAX)) {
+        let is_new = BTreeSet::from_iter(new.iter().map(|object| &object.0));
+        // The loaded parts of an export must be named too, or a late one would replace them.
+        let is_loaded = |one| has_parts && loads.state_of(&identity(one)) == Some(true);
+        let listed = Vec::from_iter(
+            found
+                .objects
+                .iter()
+                .filter(|one| is_new.contains(&one.0) || is_loaded(*one)),
+        );
+        for objects in commands(&found, &listed, has_parts) {
+            let added = objects.iter().filter(|one| is_new.contains(&one.0)).count();
+            if added == 0 {
+                continue;
+            }
             let first = objects[0];
             // An earlier job has seen this dump. If it was a copy, it left no load of its own.
             let was_seen = synced.is_some_and(|at| found.modified[&first.0] <= at);
@@ -284,7 +296,7 @@ impl BucketSource {
                                 .map(|one| (identity(one), found.modified[&one.0])),
                         );
                     }
-                    backlog -= objects.len() as u64;
+                    backlog -= added as u64;
                     job.monitor.update(|status| {
                         (status.state, status.backlog) = (ConnectorState::Running, Some(backlog));
                     });
@@ -467,6 +479,31 @@ fn reworded(failure: &Failure) -> Failure {
     let message = message.replace("--exclude ", "the connector's `exclude` for ");
     let message = message.replace("load it with --rename", "use `tagma load` with --rename");
     Failure::local(failure.kind(), message)
+}
+
+/// Divides `objects` into those that are loaded together. Unless the table `has_parts`, each is
+/// loaded alone.
+fn commands<'a, 'o>(
+    found: &FoundObjects,
+    objects: &'a [&'o (String, u64)],
+    has_parts: bool,
+) -> Vec<&'a [&'o (String, u64)]> {
+    let mut count = 1;
+    let mut bytes = 0;
+    let together = objects.chunk_by(|one, next| {
+        count += 1;
+        bytes += one.1;
+        let joins = has_parts
+            && count <= PARTS_MAX
+            && bytes + next.1 <= PARTS_BYTES_MAX
+            && found.were_written_together(&one.0, &next.0);
+        if !joins {
+            count = 1;
+            bytes = 0;
+        }
+        joins
+    });
+    together.collect()
 }
 
 /// Loads objects as the files of one command. If it `was_seen`, a single object with the content of

@@ -83,7 +83,6 @@ pub(super) async fn replace(
         loads: loads.iter().copied().collect(),
         allow_deletions,
         keep_newer: true,
-        ..ReplaceTableRequest::default()
     };
     let response = connection.replace_table(request).await?;
     if response.log_index > 0 {

@@ -97,10 +97,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
             table,
             link: ParentLink::Key(link),
         }),
-        guests: (!options.guests_by.is_empty()).then(|| Guests {
-            by: options.guests_by.clone(),
-            shards: 0,
-        }),
+        guests: (!options.guests_by.is_empty()).then(|| Guests::new(options.guests_by.clone())),
         derivation: None,
         next_file: options.next_file.clone(),
     })

@@ -106,7 +106,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         key,
         version: optional(&table.version)?,
         parent,
-        guests: (!by.is_empty()).then_some(Guests { by, shards: 0 }),
+        guests: (!by.is_empty()).then(|| Guests::new(by)),
         derivation: None,
         next_file: NextFile::named(&table.next_file, names(&table.range_scope)?),
     })

@@ -63,10 +63,8 @@ impl ExpiredRemoval {
         reader: &BlockReader,
     ) -> Result<Self, Error> {
         let names = table.key.iter().chain(&table.version).chain(&table.time);
-        // A copy of a child row ranks by the arrival of its original.
-        let arrival = table
-            .column(ARRIVAL)
-            .filter(|_| table.parent_key().is_some());
+        // A copy of a row ranks by the arrival of its original.
+        let arrival = table.column(ARRIVAL).filter(|_| table.has_arrivals());
         let names = names.chain(arrival.map(|column| &column.name));
         let mut removal = Self {
             cutoff,

@@ -93,8 +93,7 @@ pub fn scan_keys(
         }
     }
     columns.extend(scan.places.then(|| ORIGIN.to_owned()));
-    let is_child = scan.table.parent_key().is_some();
-    columns.extend(is_child.then(|| ARRIVAL.to_owned()));
+    columns.extend(scan.table.has_arrivals().then(|| ARRIVAL.to_owned()));
     columns.extend(needs_identifiers.then(|| IDS.to_owned()));
     let names = Vec::from_iter(columns.iter().map(String::as_str));
     let zone = table.zone;

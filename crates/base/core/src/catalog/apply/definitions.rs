@@ -137,12 +137,11 @@ impl Catalog {
             self.check_child(index, &table.name)?;
         }
         for event in &documents.business_events {
-            let is_match =
-                documents.rederived_tags.is_empty() && self.store_matched_orders(index, event);
-            let change = if is_match {
-                ChangeKind::Unchanged
-            } else {
-                replace(&mut self.business_events, index, &event.name, event)
+            let change = match self.store_matched_orders(index, event) {
+                false => replace(&mut self.business_events, index, &event.name, event),
+                true if documents.rederived_tags.is_empty() => ChangeKind::Unchanged,
+                // A concurrent apply must not store a tag with the earlier matches.
+                true => ChangeKind::Changed,
             };
             changes.push(changed("business_event", &event.name, change));
         }

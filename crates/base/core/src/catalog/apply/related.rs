@@ -45,7 +45,18 @@ impl Catalog {
             )));
         }
         let was_written = self.table_rows.contains_key(table);
-        if was_written && old.guests.is_some() && old.guests != new.guests {
+        let [old_by, new_by] = [old, new].map(|one| one.guests.as_ref().map(|guests| &guests.by));
+        // Without table-wide keys, a copy would count beside its original.
+        let loses_keys = old.has_regrouped_guests() && !new.has_table_keys();
+        if was_written && loses_keys {
+            return Err(conflict(message!(
+                "guests_were_regrouped",
+                "the guests of table `{table}` were regrouped by their orders, so it must stay \
+                 `keyed` with `key_scope: table`: load the data into a new table instead",
+                table
+            )));
+        }
+        if was_written && old_by.is_some() && old_by != new_by {
             return Err(conflict(message!(
                 "guests_are_fixed",
                 "table `{table}` has rows, so its `guests` cannot be changed or removed: keep the \

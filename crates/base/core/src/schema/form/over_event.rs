@@ -13,7 +13,7 @@ use crate::{
         BusinessEvent,
         columns::{IS_REFUND, OCCURRENCE, SOURCE},
     },
-    meanings::{changes_of_sql, has_new_meanings},
+    meanings::{AtLevel, changes_of_sql, has_new_meanings},
     message,
     schema::TagDefinition,
     segment::Scope,
@@ -99,7 +99,12 @@ impl TagDefinition {
         if is_new && self.is_written_in_sql() && !changes_of_sql(&summary, scope).is_empty() {
             sql = declare_default_dialect(&sql);
         }
-        let expanded = declare_views(&sql, &summary, events, scope)?;
+        let in_own_zone = AtLevel {
+            scope,
+            level: scope.level(),
+            zone: self.timezone.as_deref().filter(|_| is_new),
+        };
+        let expanded = declare_views(&sql, &summary, events, &in_own_zone)?;
         self.expanded_sql = (expanded.sql != self.sql).then_some(expanded.sql);
         self.events = expanded.events;
         Ok(())

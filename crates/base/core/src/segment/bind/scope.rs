@@ -45,8 +45,8 @@ pub trait Scope {
     fn table(&self, name: &str) -> Option<TableSchema>;
     /// All table names, for hints.
     fn table_names(&self) -> Vec<String>;
-    /// The zone of a query that names none, if the scope knows it.
-    fn cluster_zone(&self) -> Option<&str> {
+    /// The time zone of the query, if the scope knows it. By default that is the cluster's.
+    fn query_zone(&self) -> Option<&str> {
         None
     }
     /// The feature level, which selects the semantics: see [`crate::meanings`].

@@ -10,8 +10,9 @@ use arrow::{
 };
 use bytes::Bytes;
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::{Catalog, ProducerId},
+    message,
     row_changes::{KeyScan, ScannedRows},
     schema::{ColumnType, DELETED_COLUMN, Name, TableSchema},
 };
@@ -112,6 +113,8 @@ pub struct ComparedFiles {
     pub covers: bool,
     /// Why they should not be loaded without a confirmation.
     pub hold: Option<Hold>,
+    /// Whether they repeat none of the stored rows of their days, as a further part of an export.
+    pub may_be_a_part: bool,
     /// The days that they replace.
     pub days: Vec<ScopeDays>,
     /// The number of rows in effect that they cover, or without a rule, that they overwrite.
@@ -124,6 +127,22 @@ pub struct ComparedFiles {
     pub deletions: Vec<RecordBatch>,
     /// The key of an order that would lose lines, preferably all of them. Empty: there is none.
     pub example: String,
+}
+
+impl ComparedFiles {
+    /// Why the files are held, if they are.
+    pub fn reason(&self) -> Option<Message> {
+        let reason = self.hold?.reason(&self.example);
+        if !self.may_be_a_part {
+            return Some(reason);
+        }
+        Some(message!(
+            "range_may_be_a_part",
+            "{reason}. It repeats none of the stored rows of its days: if it is a further part of \
+             an export, only add its rows",
+            reason
+        ))
+    }
 }
 
 impl FileComparison {
@@ -300,6 +319,8 @@ impl FileComparison {
             None => {}
             Some(CoverRule::Dates) => {
                 compared.covers = true;
+                compared.may_be_a_part = self.repeated == 0
+                    && self.scopes.values().any(|scope| !scope.stored.is_empty());
                 change.has_only_dates = self.table.time_type() == Some(ColumnType::Date);
                 for scope in self.scopes.values() {
                     let has_later_days = scope.has_later_days;

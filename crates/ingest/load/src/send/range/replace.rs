@@ -2,7 +2,7 @@
 
 use tagma_client::Failure;
 use tagma_core::{ErrorKind, message, schema::TableSchema};
-use tagma_proto::pb::ingest::v1::{CompareFilesRequest, RangeChange, ReplaceTableRequest};
+use tagma_proto::pb::ingest::v1::{CompareFilesRequest, CoverLoadsRequest, RangeChange};
 
 use super::{
     exports::{COMPARED_ROWS_MAX, FileKeys, RowHashes},
@@ -87,7 +87,7 @@ impl Run<'_> {
                 let message = message!(
                     "range_beside_failed_file",
                     "`{file}` was not loaded: it would delete rows, which a file that has failed \
-may have. Correct that file, or load the others without it",
+                     may have. Correct that file, or load the others without it",
                     file = file.scan.file.display()
                 );
                 return self.fail(
@@ -117,7 +117,7 @@ may have. Correct that file, or load the others without it",
         }
         let reported = self.done.loads.len();
         let failed = self.done.failed.len();
-        let covers = export.covers && !self.options.rejects_deletions;
+        let covers = export.covers;
         if !export.new.is_empty() {
             self.send(&export.new, target, covers).await?;
         }
@@ -136,21 +136,23 @@ may have. Correct that file, or load the others without it",
         loads.extend(reports.map(|one| one.producer));
         let mut change = export.change;
         if covers && !loads.is_empty() {
-            let request = ReplaceTableRequest {
+            let request = CoverLoadsRequest {
                 table: table.name.to_string(),
-                partial_loads: loads,
+                loads,
                 allow_deletions: self.options.allow_deletions,
                 expected_deletions: change.as_ref().map_or(0, |change| change.deleted),
                 kept_loads: export.kept,
-                ..ReplaceTableRequest::default()
+                only_adds: self.options.rejects_deletions,
             };
-            let replaced = connection.replace_table(request).await?;
-            if !replaced.held.is_empty() {
+            let replaced = connection.cover_loads(request).await?;
+            if replaced.log_index == 0 && self.options.rejects_deletions {
+                return Err(deletions_denied(&table.name));
+            } else if replaced.log_index == 0 {
                 let message = message!(
                     "range_rejected_after_load",
                     "the new rows are loaded, but {deleted} earlier rows are not deleted, \
-because {rejected} rows were rejected. Undo the load and correct the file, or \
-repeat it with --allow-deletions",
+                     because {rejected} rows were rejected. Undo the load and correct the file, or \
+                     repeat it with --allow-deletions",
                     deleted = replaced.deleted,
                     rejected = replaced.rejected
                 );

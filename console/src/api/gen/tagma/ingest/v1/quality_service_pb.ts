@@ -697,7 +697,7 @@ export type CompareFilesResponse = Message<"tagma.ingest.v1.CompareFilesResponse
 
   /**
    * True if the files replace a part of the table. Open their loads with `covers`, and then call
-   * `ReplaceTable` with `partial`.
+   * `CoverLoads`.
    *
    * @generated from field: bool covers = 2;
    */
