@@ -214,12 +214,33 @@ impl Run {
 
     fn check(&self) -> Result<()> {
         let state = State::replay(&self.exports, self.first_day);
-        // An order that moves from an expired day to a later one has lost its lines, until the
-        // limit is raised.
-        let is_exact = |table: &Table| *table != Table::Items || self.first_day == 0;
-        for table in Table::ALL.into_iter().filter(is_exact) {
-            let sql = format!("SELECT number * 1000 + amount AS n FROM {}", table.name());
-            self.expect(&sql, &state.rows(table))?;
+        // Lines expire with their order. They stay hidden if it is sent again with a later day.
+        let web = self
+            .exports
+            .iter()
+            .filter(|export| export.table == Table::Web);
+        let versions = web
+            .flat_map(|export| &export.parts)
+            .flat_map(|part| &part.rows);
+        let expired = Vec::from_iter(
+            versions
+                .filter(|order| order.day < self.first_day)
+                .map(|order| order.number),
+        );
+        for table in Table::ALL {
+            let mut sql = format!(
+                "SELECT number * 1000 + amount AS n FROM {} WHERE TRUE",
+                table.name()
+            );
+            let mut expected = state.rows(table);
+            for number in expired
+                .iter()
+                .filter(|number| table == Table::Items && state.has_order(**number))
+            {
+                sql += &format!(" AND number <> {number}");
+                expected.retain(|row| row / 1000 != *number);
+            }
+            self.expect(&sql, &expected)?;
         }
         let sales = "SELECT coalesce(metric(purchase.sales), 0) AS n FROM purchase";
         self.expect(sales, &[state.sales()])?;

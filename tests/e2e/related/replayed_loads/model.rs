@@ -108,6 +108,12 @@ impl State {
         state
     }
 
+    pub(super) fn has_order(&self, number: u32) -> bool {
+        self.0[Table::Web as usize]
+            .iter()
+            .any(|order| order.number == number)
+    }
+
     /// A number for each row, ascending.
     pub(super) fn rows(&self, table: Table) -> Vec<u32> {
         let rows = self.0[table as usize].iter();
