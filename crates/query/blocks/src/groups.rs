@@ -38,18 +38,22 @@ impl Groups {
 
     /// A group for each person and `keys`.
     pub(crate) fn by_person_and(people: &Numbers, keys: &[Column]) -> Result<Self> {
-        match person_runs(people, keys) {
-            Some(ends) => Ok(Self::of_runs(&ends)),
-            None => Self::by_person(people).numbered(keys),
+        if people.rows() == 0 {
+            return Ok(Self::of_all(0));
         }
+        let (ends, unordered) = runs_of(people.changes(), keys);
+        Self::of_runs(&ends).numbered(&unordered)
     }
 
     /// The first row of `frame` for each person and `keys`.
     pub(crate) fn first_rows(frame: &Frame, keys: &[Column]) -> Result<Frame> {
-        let people = frame.people()?;
-        let Some(ends) = person_runs(people, keys) else {
-            return Ok(frame.selected(Self::by_person(people).numbered(keys)?.firsts));
-        };
+        if frame.rows() == 0 {
+            return Ok(frame.clone());
+        }
+        let (ends, unordered) = runs_of(frame.people()?.changes(), keys);
+        if !unordered.is_empty() {
+            return Ok(frame.selected(Self::of_runs(&ends).numbered(&unordered)?.firsts));
+        }
         let mut firsts = BooleanBufferBuilder::new(frame.rows());
         firsts.append(true);
         firsts.append_buffer(&ends);
@@ -69,15 +73,15 @@ impl Groups {
     /// # Errors
     /// A key has a type that cannot be compared.
     pub fn divided(self, keys: &[Column]) -> Result<Self> {
-        if keys.is_empty() {
-            return Ok(self);
+        if keys.is_empty() || self.firsts.len() <= 1 {
+            return self.numbered(keys);
         }
-        if self.firsts.len() > 1
-            && let Some(ends) = runs_of(mask_neighbours(&self.of_row, |a, b| a != b), keys)
-        {
-            return Ok(Self::of_runs(&ends));
+        let ends = mask_neighbours(&self.of_row, |a, b| a != b);
+        let (ends, unordered) = runs_of(ends, keys);
+        if unordered.len() == keys.len() {
+            return self.numbered(keys);
         }
-        self.numbered(keys)
+        Self::of_runs(&ends).numbered(&unordered)
     }
 
     /// [`Self::divided`] for keys in any order.
@@ -131,23 +135,20 @@ impl Groups {
     }
 }
 
-/// [`runs_of`] within each person; `None` also without rows.
-fn person_runs(people: &Numbers, keys: &[Column]) -> Option<BooleanBuffer> {
-    runs_of((people.rows() > 0).then(|| people.changes())?, keys)
-}
-
-/// The ends of the runs of `keys` within the groups that have these `ends`, if no key of a group
-/// is below an earlier one. That is usual for days and for order numbers, whose codes are in the
-/// order of their first rows.
-fn runs_of(mut ends: BooleanBuffer, keys: &[Column]) -> Option<BooleanBuffer> {
+/// Divides the groups that have these `ends` by each of `keys` that never falls within a group, and
+/// returns the new ends with the other keys. Days and order numbers rarely fall: their codes are in
+/// the order of their first rows.
+fn runs_of(mut ends: BooleanBuffer, keys: &[Column]) -> (BooleanBuffer, Vec<Column>) {
+    let mut unordered = Vec::new();
     for key in keys {
-        let (Values::Numbers(own) | Values::Texts(own, _), None) = (&key.values, &key.nulls) else {
-            return None;
-        };
-        if (&own.descents() & &!&ends).has_true() {
-            return None;
+        match (&key.values, &key.nulls) {
+            (Values::Numbers(own) | Values::Texts(own, _), None)
+                if !(&own.descents() & &!&ends).has_true() =>
+            {
+                ends = &ends | &own.changes();
+            }
+            _ => unordered.push(key.clone()),
         }
-        ends = &ends | &own.changes();
     }
-    Some(ends)
+    (ends, unordered)
 }
