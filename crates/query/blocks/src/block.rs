@@ -106,19 +106,32 @@ impl Block {
         })
     }
 
-    /// The same block, in which the ascending `people` have their rows of `fresh` instead.
+    /// The same block, in which the ascending `people` lose the rows that `is_replaced` accepts,
+    /// and get their rows of `fresh` after the others.
     ///
     /// # Errors
     /// As [`Column::concat`].
-    pub fn replaced(&self, people: &[i64], fresh: Self) -> Result<Self> {
+    pub fn replaced(
+        &self,
+        people: &[i64],
+        is_replaced: impl Fn(usize) -> bool,
+        fresh: Self,
+    ) -> Result<Self> {
         let mut is_kept = vec![true; self.rows()];
         for person in people {
             let rows = self.people.rows_below(*person)..self.people.rows_below(person + 1);
-            is_kept[rows].fill(false);
+            rows.for_each(|row| is_kept[row] = !is_replaced(row));
         }
         let mut rows = set_rows(&mask_where(&is_kept, |is_kept| is_kept));
         rows.extend((self.rows()..self.rows() + fresh.rows()).map(|row| row as u32));
-        let all = Self::concat(&[self.clone(), fresh])?;
+        let people = self.people.appended(&fresh.people);
+        let columns = self.columns.iter().zip(&fresh.columns);
+        let all = Self {
+            people: people.unwrap_or_else(|| Numbers::concat(&[&self.people, &fresh.people])),
+            columns: columns
+                .map(|(own, more)| own.appended(more))
+                .collect::<Result<_>>()?,
+        };
         if let Some(order) = person_order(&all.people.take(&rows)) {
             rows = gather(&rows, &order);
         }
@@ -135,6 +148,20 @@ impl Block {
             people: self.people.packed(),
             columns: columns.collect::<Result<_>>()?,
         })
+    }
+
+    /// As [`Self::packed`], but only for the columns that [`Self::replaced`] had to widen.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn repacked(mut self) -> Result<Self> {
+        if !self.people.is_packed() {
+            self.people = self.people.packed();
+        }
+        for column in self.columns.iter_mut().filter(|own| !own.is_packed()) {
+            *column = column.packed()?;
+        }
+        Ok(self)
     }
 
     /// Its memory.

@@ -25,6 +25,9 @@ use crate::{NONE, Result};
 /// The limit on the copies of lists in one column, which no memory pool counts.
 const COPIED_LIST_BYTES_MAX: usize = 32 << 20;
 
+/// Appended text is searched in a dictionary that has at most one string for so many rows.
+const ROWS_PER_KNOWN_STRING: usize = if cfg!(test) { 1 } else { 8 };
+
 /// Values of one type. A clone shares them.
 #[derive(Debug, Clone)]
 pub struct Column {
@@ -278,6 +281,36 @@ impl Column {
         let nulls = parts.iter().map(|part| (part.rows(), part.nulls.clone()));
         let nulls = joined_nulls(&Vec::from_iter(nulls));
         Ok(Self::new(first.data_type.clone(), values, nulls))
+    }
+
+    /// As [`Self::concat`], but it stays packed if the values of `later` fit its form.
+    pub(crate) fn appended(&self, later: &Self) -> Result<Self> {
+        let values = match (&self.values, &later.values) {
+            (Values::Numbers(own), Values::Numbers(more)) => {
+                own.appended(more).map(Values::Numbers)
+            }
+            // A larger dictionary has strings that rarely repeat, and would not have all of them.
+            (Values::Texts(own, known), Values::Texts(more, theirs))
+                if known.size() <= self.rows() / ROWS_PER_KNOWN_STRING =>
+            {
+                let codes = more.looked_up(&theirs.codes_in(known), 0);
+                let is_known = !codes.contains(&NONE);
+                let codes = is_known.then(|| Numbers::of_codes(codes, known.size()));
+                let codes = codes.and_then(|codes| own.appended(&codes));
+                codes.map(|codes| Values::Texts(codes, Arc::clone(known)))
+            }
+            _ => None,
+        };
+        let Some(values) = values else {
+            return Self::concat(&[self, later]);
+        };
+        let nulls = joined_nulls(&[self, later].map(|own| (own.rows(), own.nulls.clone())));
+        Ok(Self::new(self.data_type.clone(), values, nulls))
+    }
+
+    /// Whether its numbers or codes have fewer than 64 bits.
+    pub(crate) fn is_packed(&self) -> bool {
+        matches!(&self.values, Values::Numbers(own) | Values::Texts(own, _) if own.is_packed())
     }
 
     /// The same values in the fewest bytes. A dictionary then has only the strings that are used,

@@ -382,6 +382,32 @@ impl Numbers {
         Self::bounded(values, min.min(max), max)
     }
 
+    /// Its rows and then those of `later`, in its own packed form; `None` if they do not fit that.
+    pub(crate) fn appended(&self, later: &Self) -> Option<Self> {
+        let step = self.step.unsigned_abs();
+        let offset = |value: &i64| {
+            let distance = u64::try_from(value.checked_sub(self.min)?).ok()?;
+            distance.is_multiple_of(step).then_some(distance / step)
+        };
+        let values = later.values();
+        let storage = by_storage!(&self.storage,
+        Storage::Constant(_) | Storage::Plain(_) => return None,
+        @ offsets => {
+            let mut all = Vec::with_capacity(offsets.len() + values.len());
+            all.extend_from_slice(offsets);
+            for value in &values {
+                all.push(offset(value)?.try_into().ok()?);
+            }
+            Offset::storage(all.into())
+        });
+        let max = values.iter().copied().fold(self.max, i64::max);
+        Some(Self {
+            storage,
+            max,
+            ..*self
+        })
+    }
+
     /// The memory of its rows.
     pub fn bytes(&self) -> usize {
         by_storage!(&self.storage,

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, Int64Array};
+use arrow::array::{ArrayRef, Int64Array, StringArray};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::SortOptions;
 use arrow::datatypes::DataType;
@@ -13,7 +13,9 @@ use rand::{RngExt, SeedableRng};
 
 use crate::numbering::Numbering;
 use crate::order::{Buckets, order_keys};
-use crate::{Block, Column, Frame, Kernel, NONE, Numbers, mask_where, person_order, set_rows};
+use crate::{
+    Block, Column, Frame, Groups, Kernel, NONE, Numbers, mask_where, person_order, set_rows,
+};
 
 type Integers = Vec<Option<i64>>;
 
@@ -226,5 +228,61 @@ fn buckets_are_sorted_stably_whether_their_keys_ascend_descend_or_do_neither() {
         expected.sort_unstable();
         let found = (0..500).map(|at| (sorted_numbers[at], sorted_keys[at], buckets.rows[at]));
         assert_eq!(Vec::from_iter(found), expected);
+    }
+}
+
+#[test]
+fn a_persons_groups_are_the_same_whichever_keys_ascend() {
+    let mut random = StdRng::seed_from_u64(0);
+    for _ in 0..200 {
+        let mut drawn = |end: i64| Vec::from_iter((0..40).map(|_| random.random_range(0..end)));
+        let mut all = [drawn(6), drawn(4), drawn(9), drawn(3)];
+        all[0].sort_unstable();
+        all[1..]
+            .iter_mut()
+            .filter(|_| random.random())
+            .for_each(|own| own.sort_unstable());
+        let mut seen = Vec::new();
+        let expected = Vec::from_iter((0..40).map(|row| {
+            let key = all.each_ref().map(|own| own[row]);
+            seen.extend(Some(key).filter(|key| !seen.contains(key)));
+            seen.iter().position(|own| *own == key).unwrap() as u32
+        }));
+        let [people, keys @ ..] = all.map(Numbers::new);
+        let keys = keys.map(Column::of_integers);
+        assert_eq!(
+            Groups::by_person_and(&people, &keys).unwrap().of_row,
+            expected
+        );
+        assert_eq!(
+            Groups::by_person(&people).divided(&keys).unwrap().of_row,
+            expected
+        );
+    }
+}
+
+#[test]
+fn appended_values_stay_packed_only_if_they_fit() {
+    let numbers = |values: &[i64]| column(&values.iter().copied().map(Some).collect());
+    let texts = |values: &[&str]| {
+        let strings: ArrayRef = Arc::new(StringArray::from(values.to_vec()));
+        Column::from_arrow(&strings).unwrap()
+    };
+    let seconds = numbers(&[0, 9_000_000_000]);
+    for (own, later, fits) in [
+        (numbers(&[10, 20]), column(&vec![Some(265), None]), true),
+        (numbers(&[10, 20]), numbers(&[266]), false),
+        (numbers(&[10, 20]), numbers(&[9]), false),
+        (seconds.clone(), numbers(&[9_001_000_000]), true),
+        (seconds, numbers(&[9_000_000_001]), false),
+        (texts(&["a", "b"]), texts(&["b", "a"]), true),
+        (texts(&["a", "b"]), texts(&["b", "c"]), false),
+    ] {
+        let found = own.packed().unwrap().appended(&later).unwrap();
+        let expected = Column::concat(&[&own, &later]).unwrap();
+        assert_eq!(&found.to_arrow().unwrap(), &expected.to_arrow().unwrap());
+        assert_eq!(found.is_packed(), fits, "{found:?}");
+        let bounds = |own: &Column| own.numbers().map(Numbers::bounds);
+        assert_eq!(bounds(&found), bounds(&expected));
     }
 }

@@ -239,9 +239,10 @@ impl<'a> ChangeFinder<'a> {
         } else {
             self.limit
         };
-        let Some(mut oneids) = self.cache.people_of(&at, &changed, limit).await? else {
+        let Some(found) = self.cache.people_of(&at, &changed, limit).await? else {
             return Ok(None);
         };
+        let mut oneids = found.oneids;
         if let Some(comparison) = comparison
             && oneids.len() > snapshot.state.ordinals as usize / COMPARED_SHARE
         {
@@ -250,7 +251,7 @@ impl<'a> ChangeFinder<'a> {
                 return Ok(None);
             };
             oneids = Box::pin(comparison.changed(self.cache, &oneids)).await?;
-            oneids.extend(corrected);
+            oneids.extend(corrected.oneids);
         }
         if !table.kind.is_of_people() {
             return Ok(oneids.is_empty().then(Vec::new));

@@ -9,6 +9,7 @@ use tagma_blocks::{Block, Column, Dictionary, Numbers, Values};
 use tagma_core::LogIndex;
 
 use super::newest_rows::NewestRows;
+use crate::tables::ChangedPeople;
 
 /// With more changes than this, the oldest two are joined.
 const CHANGES_MAX: usize = 64;
@@ -39,15 +40,14 @@ pub(super) struct KeptBlock {
 #[derive(Debug)]
 struct Change {
     indexes: Range<LogIndex>,
-    /// Ascending.
-    people: Vec<i64>,
+    people: ChangedPeople,
     found: Instant,
 }
 
 /// What a table has for the people from some `oneid` on.
 pub(super) enum Found {
     /// A block, with those of its people whose rows differ at the query's index.
-    Block(KeptBlock, Vec<i64>),
+    Block(KeptBlock, ChangedPeople),
     /// Nothing before this `oneid`.
     Gap(i64),
 }
@@ -102,7 +102,7 @@ impl KeptTable {
     }
 
     /// Records the `people` who have changed between two `indexes`. `None`: any may have.
-    pub(super) fn record(&mut self, indexes: Range<LogIndex>, people: Option<Vec<i64>>) {
+    pub(super) fn record(&mut self, indexes: Range<LogIndex>, people: Option<ChangedPeople>) {
         if indexes.end <= self.newest {
             return;
         }
@@ -111,7 +111,7 @@ impl KeptTable {
             return;
         };
         self.newest = indexes.end;
-        if !people.is_empty() {
+        if !people.oneids.is_empty() {
             let found = Instant::now();
             self.changes.push_back(Change {
                 indexes,
@@ -124,7 +124,9 @@ impl KeptTable {
         {
             let second = &mut self.changes[0];
             second.indexes.start = second.indexes.start.min(first.indexes.start);
-            second.people = sorted([first.people, std::mem::take(&mut second.people)].concat());
+            second
+                .people
+                .extend(&first.people.oneids, first.people.first_time);
         }
         self.count_bytes();
     }
@@ -134,16 +136,21 @@ impl KeptTable {
         self.changes.back().map(|change| change.found)
     }
 
-    /// Those of `oneids` whose rows may differ between two indexes that it covers, ascending.
-    pub(super) fn changed(&self, a: LogIndex, b: LogIndex, oneids: &Range<i64>) -> Vec<i64> {
+    /// Those of `oneids` whose rows may differ between two indexes that it covers.
+    pub(super) fn changed(&self, a: LogIndex, b: LogIndex, oneids: &Range<i64>) -> ChangedPeople {
         let mut people = Vec::new();
+        let mut first_time = i64::MAX;
         for change in &self.changes {
             if a != b && a.min(b) < change.indexes.end && change.indexes.start < a.max(b) {
-                let position = |oneid: i64| change.people.partition_point(|own| *own < oneid);
-                people.extend(&change.people[position(oneids.start)..position(oneids.end)]);
+                let all = &change.people.oneids;
+                let position = |oneid: i64| all.partition_point(|own| *own < oneid);
+                people.extend(&all[position(oneids.start)..position(oneids.end)]);
+                first_time = first_time.min(change.people.first_time);
             }
         }
-        sorted(people)
+        let mut changed = ChangedPeople::default();
+        changed.extend(&people, first_time);
+        changed
     }
 
     /// What it has for `oneid`, for a query at an `index` that it covers.
@@ -155,7 +162,7 @@ impl KeptTable {
         };
         let mut block = block.clone();
         let changed = self.changed(block.index, index, &block.oneids);
-        if changed.is_empty() && block.index < index {
+        if changed.oneids.is_empty() && block.index < index {
             block.index = index;
             self.blocks.insert(block.oneids.start, block.clone());
         }
@@ -280,13 +287,10 @@ impl KeptTable {
             BLOCK_BYTES + block.people.bytes() + columns + block.newest().bytes()
         });
         let dictionaries = self.dictionaries.values().map(|own| own.bytes());
-        let changes = self.changes.iter().map(|own| size_of_val(&own.people[..]));
+        let changes = self
+            .changes
+            .iter()
+            .map(|own| size_of_val(&own.people.oneids[..]));
         self.bytes = blocks.chain(dictionaries).chain(changes).sum();
     }
-}
-
-fn sorted(mut people: Vec<i64>) -> Vec<i64> {
-    people.sort_unstable();
-    people.dedup();
-    people
 }

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | Has no block | Reads all its rows and keeps them, or reads those that the filters leave |
 //! | Lacks a column | Reads that column. The order of rows is total, so it fits the others |
-//! | Has changed people | Reads only their rows, and replaces those |
+//! | Has changed people | Replaces their rows, from the earliest changed time on |
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -14,19 +14,21 @@ use datafusion::common::{Result, internal_datafusion_err};
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::Expr;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
-use tagma_blocks::{Block, Groups, mask_where, set_rows};
+use tagma_blocks::{Block, Column, Groups, mask_where, set_rows};
 use tagma_core::schema::TableKind;
 use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
 
 use super::cache::{BlockCache, CacheEntry, TableKey};
-use super::changes::changed_people;
+use super::changes::{change_time, changed_people};
 use super::cursor::{BlockCursor, CursorRead, empty_block};
 use super::frames::BlockSource;
 use super::kept_table::{Found, KeptBlock};
 use crate::arrow_types::ONEID;
+use crate::run::Bounds;
 use crate::runtime::SqlRuntime;
-use crate::tables::TableAt;
+use crate::tables::orders::time_filter;
+use crate::tables::{ChangedPeople, TableAt};
 
 /// Every person and guest.
 pub(crate) const ALL_ONEIDS: Range<i64> = 0..i64::MAX;
@@ -106,6 +108,14 @@ impl BlockRead {
             self.names.len() - 1
         }))
     }
+
+    /// Its columns, and the time by which kept blocks are repaired.
+    fn kept_names(&self) -> Vec<String> {
+        let mut names = self.names.clone();
+        let time = change_time(&self.at.schema).map(ToString::to_string);
+        names.extend(time.filter(|time| !self.names.contains(time)));
+        names
+    }
 }
 
 impl BlockScan {
@@ -117,7 +127,7 @@ impl BlockScan {
         let known = runtime.as_ref().zip(key);
         let entry = known.and_then(|(own, key)| {
             own.extension::<BlockCache>()
-                .open(key, at.index, &read.names)
+                .open(key, at.index, &read.kept_names())
         });
         let mut is_keeping = false;
         let stored_rows = entry.as_ref().map_or(0, |_| at.row_count());
@@ -198,7 +208,7 @@ impl BlockScan {
     /// All rows of the next people below `limit`, which are kept, and where those end.
     async fn built(&mut self, limit: i64) -> Result<(Block, i64)> {
         let start = self.read.oneids.start;
-        let names = self.read.names.clone();
+        let names = self.read.kept_names();
         let cursor = self.cursor(whole(&names, None), start..limit).await?;
         let block = cursor.next(limit).await?.packed()?;
         let end = cursor.oneids.start;
@@ -212,29 +222,32 @@ impl BlockScan {
     }
 
     /// The rows of `kept` at the query's index, at which those of `changed` differ.
-    async fn completed(&mut self, mut kept: KeptBlock, changed: Vec<i64>) -> Result<(Block, i64)> {
+    async fn completed(
+        &mut self,
+        mut kept: KeptBlock,
+        changed: ChangedPeople,
+    ) -> Result<(Block, i64)> {
         let index = self.read.at.index;
+        let is_current = changed.oneids.is_empty();
         let end = kept.oneids.end;
         let block = kept.block(&self.read.names);
-        if changed.is_empty()
-            && let Some(block) = block
-        {
+        if is_current && let Some(block) = block {
             return Ok((self.narrowed(&kept, block)?, end));
         }
         let names = self.read.names.clone();
         if let Some(block) = block
-            && (kept.index > index || !self.should_rewrite(&kept, &changed))
+            && (kept.index > index || !self.should_rewrite(&kept, &changed.oneids))
         {
             let block = self.narrowed(&kept, block)?;
             return Ok((self.replaced(&kept, block, &names, &changed).await?, end));
         }
         let mut missing = names;
         missing.retain(|name| !kept.columns.contains_key(name));
-        let is_newer = kept.index > index && !changed.is_empty();
+        let is_newer = kept.index > index && !is_current;
         if is_newer || !(missing.is_empty() || self.has_room(missing.len())) {
             return self.streamed(end.min(self.read.oneids.end)).await;
         }
-        if !changed.is_empty() {
+        if !is_current {
             let names = Vec::from_iter(kept.columns.keys().cloned());
             let all = Block {
                 people: kept.people.clone(),
@@ -243,7 +256,7 @@ impl BlockScan {
             let block = self
                 .replaced(&kept, all, &names, &changed)
                 .await?
-                .packed()?;
+                .repacked()?;
             kept.index = index;
             kept.people = block.people;
             kept.columns = Arc::new(names.into_iter().zip(block.columns).collect());
@@ -300,10 +313,11 @@ impl BlockScan {
         kept: &KeptBlock,
         block: Block,
         names: &[String],
-        changed: &[i64],
+        changed: &ChangedPeople,
     ) -> Result<Block> {
+        let people = changed.oneids.as_slice();
         let is_known = |(since, all): &(LogIndex, Arc<[i64]>)| {
-            *since == kept.index && changed.iter().all(|own| all.binary_search(own).is_ok())
+            *since == kept.index && people.iter().all(|own| all.binary_search(own).is_ok())
         };
         let among = match self.changed.take().filter(is_known) {
             Some((_, all)) => all,
@@ -313,13 +327,42 @@ impl BlockScan {
                 let entry = self.entry.as_ref();
                 let later =
                     entry.and_then(|own| own.with(|t| t.changed(kept.index, index, &later)));
-                [changed, &later.unwrap_or_default()].concat().into()
+                [people, &later.unwrap_or_default().oneids].concat().into()
             }
         };
         self.changed = Some((kept.index, Arc::clone(&among)));
-        let cursor = self.cursor(whole(names, Some(among)), kept.oneids.clone());
-        let fresh = cursor.await?.read(&kept.oneids).await?;
-        Ok(block.replaced(changed, fresh)?)
+        let mut read = whole(names, Some(among));
+        let table = Arc::clone(&self.read.at.schema);
+        let time = change_time(&table).filter(|_| changed.first_time > i64::MIN);
+        let times = time.and_then(
+            |time| match names.iter().position(|own| own == time.as_str()) {
+                Some(position) => block.columns.get(position),
+                None => kept.columns.get(time.as_str()),
+            },
+        );
+        // Rows without a time come last, and so would be out of order.
+        let times = times.filter(|own| own.nulls.is_none());
+        let Some((time, times)) = time.zip(times.and_then(Column::numbers)) else {
+            let cursor = self.cursor(read, kept.oneids.clone());
+            let fresh = cursor.await?.read(&kept.oneids).await?;
+            return Ok(block.replaced(people, |_| true, fresh)?);
+        };
+        let period = Bounds {
+            min: changed.first_time,
+            max: i64::MAX,
+        };
+        read.names.push(time.to_string());
+        read.filters.push(time_filter(&table, time, period));
+        let cursor = self.cursor(read, kept.oneids.clone());
+        let mut fresh = cursor.await?.read(&kept.oneids).await?;
+        // The filter only skips sections.
+        if let Some(own) = fresh.columns.pop()
+            && let Some(numbers) = own.numbers()
+        {
+            let is_late = &numbers.within(period.min, period.max) & &own.valid_rows();
+            fresh = fresh.take(&set_rows(&is_late))?;
+        }
+        Ok(block.replaced(people, |row| times.value(row) >= period.min, fresh)?)
     }
 
     /// Keeps `block`, unless new people have made it too large, and returns the query's columns.

@@ -83,7 +83,7 @@ pub(crate) use self::predicate::rows_within;
 pub use self::related_scan::scan_related;
 pub use self::retracted::{Retracted, RetractedLoad};
 pub(crate) use self::row_cache::people_batch;
-pub use self::row_cache::{ChangedRows, RowCache, RowCacheBudget};
+pub use self::row_cache::{ChangedPeople, ChangedRows, RowCache, RowCacheBudget};
 pub(crate) use self::scan::BATCH_ROWS;
 pub(crate) use self::section_rows::copied;
 pub use self::shard_table::ShardTable;

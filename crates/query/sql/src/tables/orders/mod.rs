@@ -27,6 +27,7 @@ mod window;
 mod window_scan;
 
 pub use self::key_hashes::order_hashes;
+pub(crate) use self::operator::time_filter;
 pub(crate) use self::plan_reader::{
     OpeningReader, PlanReader, PlanReaders, PlanRows, not_computable,
 };

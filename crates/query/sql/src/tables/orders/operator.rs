@@ -160,7 +160,7 @@ impl Operator {
 }
 
 /// Selects the rows whose date or timestamp column `time` is within `bounds`.
-pub(super) fn time_filter(table: &TableSchema, time: &Name, bounds: Bounds) -> Expr {
+pub(crate) fn time_filter(table: &TableSchema, time: &Name, bounds: Bounds) -> Expr {
     let column_type = table.column(time.as_str()).map(|own| own.column_type);
     let constant = |value: i64| {
         let value = if column_type == Some(ColumnType::Date) {

@@ -3,13 +3,14 @@
 use std::ops::Range;
 
 use arrow::array::{Array, RecordBatch};
+use arrow::datatypes::Schema;
+use tagma_blocks::Column;
 use tagma_core::LogIndex;
-use tagma_core::id::RowSeq;
+use tagma_core::id::{Owners, RowSeq};
 use tagma_core::row_changes::{IndexedRows, RowSet};
 
 use super::cache::{RowCache, SectionReader};
-use super::packed::PackedColumn;
-use crate::arrow_types::{FROM, ONEID, SEQ};
+use crate::arrow_types::{FROM, ONEID, SEQ, column_data_type};
 use crate::columns::numbers;
 use crate::tables::{Error, Retracted, TableAt};
 
@@ -30,6 +31,45 @@ pub struct ChangedRows {
     reranked: IndexedRows,
     /// By [`filter_bit`], whether a row may be in `reranked`; empty if that is.
     filter: Vec<u64>,
+}
+
+/// The owners of some changed rows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangedPeople {
+    /// Ascending; 0 for a row without an owner.
+    pub oneids: Vec<i64>,
+    /// No changed row has an earlier declared time. It is `i64::MIN` if one has none.
+    pub first_time: i64,
+}
+
+impl Default for ChangedPeople {
+    fn default() -> Self {
+        Self {
+            oneids: Vec::new(),
+            first_time: i64::MAX,
+        }
+    }
+}
+
+impl ChangedPeople {
+    /// Adds the changes of `others`.
+    pub(crate) fn extend(&mut self, others: &[i64], first_time: i64) {
+        self.oneids.extend_from_slice(others);
+        self.oneids.sort();
+        self.oneids.dedup();
+        self.first_time = self.first_time.min(first_time);
+    }
+
+    /// Adds one row, unless it belongs to other `owners`. The people may no longer ascend.
+    fn add_row(&mut self, owners: Owners, oneid: Option<i64>, time: Option<i64>) {
+        let Some(oneid) = oneid.filter(|oneid| owners.includes(*oneid)) else {
+            return;
+        };
+        self.first_time = self.first_time.min(time.unwrap_or(i64::MIN));
+        if self.oneids.last() != Some(&oneid) {
+            self.oneids.push(oneid);
+        }
+    }
 }
 
 impl ChangedRows {
@@ -78,19 +118,14 @@ impl ChangedRows {
             || self.reranked.rows().overlaps(first, last)
     }
 
-    /// Adds the OneIDs of those of them that are among `rows` rows with these columns.
-    fn add_rows(
+    /// Calls `add` with the position of each of them among `rows` rows with these columns.
+    fn find_rows(
         &self,
         rows: usize,
-        oneid_at: impl Fn(usize) -> Option<i64>,
         seq_at: impl Fn(usize) -> Option<i64>,
         from_at: impl Fn(usize) -> Option<i64>,
-        oneids: &mut Vec<i64>,
+        mut add: impl FnMut(usize),
     ) {
-        let mut add = |row: usize| {
-            let oneid = oneid_at(row).filter(|one| oneids.last() != Some(one));
-            oneids.extend(oneid);
-        };
         // Those that pass the filter are searched together.
         let mut candidates = Vec::new();
         let mut seqs = Vec::new();
@@ -121,55 +156,74 @@ impl ChangedRows {
         }
     }
 
-    fn add_hot(&self, batch: &RecordBatch, oneids: &mut Vec<i64>) -> Result<(), Error> {
+    fn add_hot(
+        &self,
+        at: &TableAt,
+        batch: &RecordBatch,
+        found: &mut ChangedPeople,
+    ) -> Result<(), Error> {
         let (people, seqs) = (numbers(batch, ONEID)?, numbers(batch, SEQ)?);
         let froms = numbers(batch, FROM)?;
-        self.add_rows(
+        let times = time_position(at, batch.schema_ref());
+        let times = times.map(|own| Column::from_arrow(batch.column(own)));
+        let times = times.transpose()?;
+        let time_at = |row: usize| {
+            let is_valid = |own: &&Column| own.nulls.as_ref().is_none_or(|all| all.is_valid(row));
+            Some(times.as_ref().filter(is_valid)?.numbers()?.value(row))
+        };
+        self.find_rows(
             batch.num_rows(),
-            |row| Some(people.value(row)),
             |row| Some(seqs.value(row)),
             |row| froms.is_valid(row).then(|| froms.value(row)),
-            oneids,
+            |row| found.add_row(at.owners, Some(people.value(row)), time_at(row)),
         );
         Ok(())
     }
 
-    /// `columns` are `oneid`, `_seq` and, if the section has moved rows, `_from`.
-    fn add_block(&self, columns: &[&PackedColumn], oneids: &mut Vec<i64>) {
-        let (people, seqs, froms) = (columns[0], columns[1], columns.get(2));
-        let moved = froms.and_then(|froms| froms.bounds());
-        let bounds = seqs.bounds();
-        if !bounds.is_some_and(|bounds| self.may_be_among(bounds, moved)) {
-            return;
-        }
-        self.add_rows(
-            people.rows(),
-            |row| people.int(row),
-            |row| seqs.int(row),
-            |row| froms.and_then(|froms| froms.int(row)),
-            oneids,
-        );
-    }
-
     async fn add_section(
         &self,
+        at: &TableAt,
         section: &SectionReader<'_>,
-        names: &[&str],
-        oneids: &mut Vec<i64>,
+        has_moved_rows: bool,
+        found: &mut ChangedPeople,
     ) -> Result<(), Error> {
+        let names = &[ONEID, SEQ, FROM][..2 + usize::from(has_moved_rows)];
         let fields = names.iter().map(|name| section.schema().index_of(name));
-        let fields = fields.collect::<Result<Vec<usize>, _>>()?;
+        let mut fields = fields.collect::<Result<Vec<usize>, _>>()?;
+        fields.extend(time_position(at, section.schema()));
         let blocks = section.blocks();
         let all = Vec::from_iter(0..blocks.len());
         let groups = Vec::from_iter(all.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
         for group in groups {
             for columns in section.read(group, &fields).await? {
-                self.add_block(&Vec::from_iter(columns.iter().map(|one| &**one)), oneids);
+                let (people, seqs) = (&columns[0], &columns[1]);
+                let froms = columns.get(2).filter(|_| has_moved_rows);
+                let times = columns.get(names.len());
+                let moved = froms.and_then(|froms| froms.bounds());
+                if !seqs
+                    .bounds()
+                    .is_some_and(|all| self.may_be_among(all, moved))
+                {
+                    continue;
+                }
+                let time_at = |row: usize| times.and_then(|times| times.int(row));
+                self.find_rows(
+                    people.rows(),
+                    |row| seqs.int(row),
+                    |row| froms.and_then(|froms| froms.int(row)),
+                    |row| found.add_row(at.owners, people.int(row), time_at(row)),
+                );
             }
             tokio::task::yield_now().await;
         }
         Ok(())
     }
+}
+
+/// The position of the table's time among `stored` columns, if it had its present type there.
+fn time_position(at: &TableAt, stored: &Schema) -> Option<usize> {
+    let (position, field) = stored.column_with_name(at.schema.time.as_ref()?.as_str())?;
+    (*field.data_type() == column_data_type(at.schema.time_type()?)).then_some(position)
 }
 
 fn filter_of(rows: &RowSet) -> Vec<u64> {
@@ -187,9 +241,8 @@ fn filter_bit(seq: i64) -> usize {
 }
 
 impl RowCache {
-    /// The OneIDs of the `changed` rows among the runs and hot rows of `at`, ascending; 0 for a row
-    /// without an owner. Other owners than those of `at` are omitted. `None`: there are more than
-    /// `limit`.
+    /// The owners of the `changed` rows among the runs and hot rows of `at`. Other owners than
+    /// those of `at` are omitted. `None`: there are more than `limit`.
     ///
     /// # Errors
     /// A run cannot be read.
@@ -199,17 +252,16 @@ impl RowCache {
         at: &TableAt,
         changed: &ChangedRows,
         limit: usize,
-    ) -> Result<Option<Vec<i64>>, Error> {
-        let mut oneids = Vec::new();
-        let exceeds_limit = |oneids: &mut Vec<i64>| {
-            oneids.retain(|oneid| at.owners.includes(*oneid));
-            oneids.sort_unstable();
-            oneids.dedup();
-            oneids.len() > limit
+    ) -> Result<Option<ChangedPeople>, Error> {
+        let mut found = ChangedPeople::default();
+        let exceeds_limit = |found: &mut ChangedPeople| {
+            found.oneids.sort_unstable();
+            found.oneids.dedup();
+            found.oneids.len() > limit
         };
         for batch in &at.hot {
-            changed.add_hot(batch, &mut oneids)?;
-            if oneids.len() / 2 > limit && exceeds_limit(&mut oneids) {
+            changed.add_hot(at, batch, &mut found)?;
+            if found.oneids.len() / 2 > limit && exceeds_limit(&mut found) {
                 return Ok(None);
             }
         }
@@ -219,14 +271,15 @@ impl RowCache {
                 if !changed.may_be_among((meta.seq.min, meta.seq.max), moved) {
                     continue;
                 }
-                let names = &[ONEID, SEQ, FROM][..2 + usize::from(moved.is_some())];
                 let section = self.open(run, number).await?;
-                changed.add_section(&section, names, &mut oneids).await?;
-                if oneids.len() > limit && exceeds_limit(&mut oneids) {
+                changed
+                    .add_section(at, &section, moved.is_some(), &mut found)
+                    .await?;
+                if found.oneids.len() > limit && exceeds_limit(&mut found) {
                     return Ok(None);
                 }
             }
         }
-        Ok((!exceeds_limit(&mut oneids)).then_some(oneids))
+        Ok((!exceeds_limit(&mut found)).then_some(found))
     }
 }

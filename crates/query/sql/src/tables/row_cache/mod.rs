@@ -12,5 +12,5 @@ mod people;
 mod tests;
 
 pub use self::cache::{RowCache, RowCacheBudget};
-pub use self::changes::ChangedRows;
+pub use self::changes::{ChangedPeople, ChangedRows};
 pub(crate) use self::people::people_batch;

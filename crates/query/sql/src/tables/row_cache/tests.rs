@@ -184,7 +184,8 @@ fn new_and_moved_rows_name_their_people() {
     let (cache, at) = (cache(&world, 8 << 20), &world.tables[0]);
     let changed = |after, through, limit| {
         let rows = ChangedRows::between(at, LogIndex(after), LogIndex(through));
-        block_on(cache.people_of(at, &rows.expect("no dump"), limit)).expect("readable")
+        let found = block_on(cache.people_of(at, &rows.expect("no dump"), limit));
+        found.expect("readable").map(|found| found.oneids)
     };
     let people = |ordinals: &[u32]| Some(Vec::from_iter(ordinals.iter().map(|o| person(*o).get())));
     assert_eq!(changed(4, 8, 9), people(&[5, 17, 1_234]));
