@@ -59,12 +59,12 @@ pub use self::report::{
     Replacement, is_zero,
 };
 pub use self::sample::{SampledFile, sample_files, trim_samples};
-pub use self::send::attempt::is_deletion;
 pub(crate) use self::send::dry_run::plan_named;
 pub use self::send::dry_run::{PlannedRows, plan_files};
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
-pub use self::send::{held_refusals::RENAMED_CONSENT_KEY, row_sample::CHECKED_ROWS_MAX};
+pub use self::send::row_sample::{CHECKED_ROWS_MAX, COMPARED_KEYS_MAX};
+pub use self::send::{attempt::is_deletion, held_refusals::RENAMED_CONSENT_KEY};
 pub use self::send::{members::JoinedPeople, merges::merges_landed, waiting::WaitingChildren};
 pub use self::send::{range::COMPARED_ROWS_MAX, staged::NamedFile, staged::load_named};
 pub use self::table::convert::{

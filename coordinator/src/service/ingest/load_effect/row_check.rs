@@ -13,7 +13,7 @@ use tagma_core::{
     schema::{Name, TableKind, TableSchema},
 };
 use tagma_delivery::consent::ConsentColumn;
-use tagma_load::{CHECKED_ROWS_MAX, Replacements};
+use tagma_load::{CHECKED_ROWS_MAX, COMPARED_KEYS_MAX, Replacements};
 use tokio::time::timeout;
 
 use super::{
@@ -31,6 +31,9 @@ use crate::{
 
 /// The time that each check may add to the load of a file.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The same for each request that compares keys, which has more rows.
+const KEYS_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// A sample of a file, as in `CheckRowsRequest`.
 pub(crate) struct RowSample {
@@ -82,24 +85,38 @@ pub(crate) async fn check_rows(
         verdict.columns.statuses.insert(column.column.clone());
         verdict.consent_columns.push(column.column);
     }
-    if let Some(rows) = decode(table, sample.status_rows_ipc)? {
-        match limited(unknown_values(context, table, &rows)).await {
+    if let Some(rows) = decode(table, sample.status_rows_ipc, CHECKED_ROWS_MAX)? {
+        match limited(CHECK_TIMEOUT, unknown_values(context, table, &rows)).await {
             Ok(found) => verdict.unclassified = found,
             // Log only the error's kind, because its message may quote values of the rows.
             Err(error) => tracing::info!(table = %name, kind = ?error.kind(), "statuses unchecked"),
         }
     }
-    let Some(rows) = decode(table, sample.rows_ipc)? else {
+    let compares_keys = table.kind == TableKind::Keyed && !sample.key.is_empty();
+    let rows_max = if compares_keys {
+        COMPARED_KEYS_MAX
+    } else {
+        CHECKED_ROWS_MAX
+    };
+    let Some(rows) = decode(table, sample.rows_ipc, rows_max)? else {
         return Ok(verdict);
     };
     let compared = if table.kind == TableKind::Events {
-        let repeated = limited(repeated_rows(context, table, &rows, &sample.key)).await;
+        let repeated = limited(
+            CHECK_TIMEOUT,
+            repeated_rows(context, table, &rows, &sample.key),
+        )
+        .await;
         repeated.map(|count| verdict.repeated_rows = count)
-    } else if table.kind == TableKind::Keyed && !sample.key.is_empty() {
-        let replaced = limited(replaced_rows(context, table, &rows)).await;
+    } else if compares_keys {
+        let replaced = limited(KEYS_TIMEOUT, replaced_rows(context, table, &rows)).await;
         replaced.map(|found| verdict.replaced = found)
     } else {
-        let lost = limited(lost_columns(context, table, &rows, sample.omitted_columns)).await;
+        let lost = limited(
+            CHECK_TIMEOUT,
+            lost_columns(context, table, &rows, sample.omitted_columns),
+        )
+        .await;
         lost.map(|columns| verdict.lost_columns = columns)
     };
     verdict.uncompared = compared.err().map(|error| error.to_string());
@@ -126,25 +143,25 @@ pub(in super::super) async fn latest_point(context: &Context) -> Result<ReadPoin
     ReadPoint::resolve(context, &read).await
 }
 
-async fn limited<T>(check: impl Future<Output = Result<T>>) -> Result<T> {
-    let seconds = CHECK_TIMEOUT.as_secs();
+async fn limited<T>(limit: Duration, check: impl Future<Output = Result<T>>) -> Result<T> {
+    let seconds = limit.as_secs();
     let slow = |_| {
         Error::new(
             ErrorKind::Timeout,
             format!("the check took over {seconds} s"),
         )
     };
-    timeout(CHECK_TIMEOUT, check).await.map_err(slow)?
+    timeout(limit, check).await.map_err(slow)?
 }
 
 /// Decodes a sample, and checks its size. `None` if `ipc` is empty.
-fn decode(table: &TableSchema, ipc: Bytes) -> Result<Option<RecordBatch>> {
+fn decode(table: &TableSchema, ipc: Bytes, rows_max: usize) -> Result<Option<RecordBatch>> {
     if ipc.is_empty() {
         return Ok(None);
     }
     let rows = RowLimit::of_estimate(table.columns.len()).read(ipc)?;
-    if rows.num_rows() > CHECKED_ROWS_MAX {
-        let message = format!("a sample can have at most {CHECKED_ROWS_MAX} rows");
+    if rows.num_rows() > rows_max {
+        let message = format!("a sample can have at most {rows_max} rows");
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     Ok(Some(rows))

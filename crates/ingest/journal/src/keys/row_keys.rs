@@ -26,6 +26,9 @@ pub(super) struct KeyHasher(u64);
 /// A map by key.
 pub(super) type ByKey<V> = std::collections::HashMap<KeyHash, V, BuildHasherDefault<KeyHasher>>;
 
+/// A set of keys.
+pub(super) type KeySet = std::collections::HashSet<KeyHash, BuildHasherDefault<KeyHasher>>;
+
 /// A value of a key or version column. Values of one column compare like the column's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cell<'a> {

@@ -5,7 +5,10 @@
 //! and no version, a file is held if it uses a key for what looks like another row. A key with a
 //! product or a store is also checked within each file, however the table was made.
 
-use arrow::array::{Array, ArrayRef, RecordBatch};
+use arrow::{
+    array::{Array, ArrayRef, RecordBatch},
+    compute::{concat_batches, sort_to_indices, take_record_batch},
+};
 use tagma_client::{Failure, thousands};
 use tagma_core::{
     ErrorKind, Message, message,
@@ -17,7 +20,9 @@ use super::{
     load_files::{Run, Scanned},
     next_file::TableHistory,
     row_check::wanted_checks,
-    row_sample::{CHECKED_ROWS_MAX, encode, select, without_deletions},
+    row_sample::{
+        CHECKED_ROWS_MAX, COMPARED_KEYS_MAX, SAMPLE_BYTES_MAX, encode, select, without_deletions,
+    },
 };
 use crate::{
     LoadMode, RecordColumns, RecordDifference, Replacements,
@@ -206,10 +211,28 @@ impl ComparedRows {
         let numbers = self.seen..self.seen + rows.num_rows() as u64;
         self.seen = numbers.end;
         let kept = select(&rows, numbers.map(|row| row.is_multiple_of(self.step)));
-        for start in (0..kept.num_rows()).step_by(CHECKED_ROWS_MAX) {
-            let length = CHECKED_ROWS_MAX.min(kept.num_rows() - start);
-            self.batches.push(kept.slice(start, length));
+        self.batches.push(kept);
+    }
+
+    /// The rows of each request. They are in the order of their times, because the server first
+    /// searches the period of a request.
+    fn into_requests(self) -> Vec<RecordBatch> {
+        let Some(first) = self.batches.first() else {
+            return Vec::new();
+        };
+        let mut all = concat_batches(first.schema_ref(), &self.batches).expect("one schema");
+        if let Some(times) = columns_named(&all, &self.table.time).pop() {
+            let order = sort_to_indices(&times, None, None).expect("times have an order");
+            all = take_record_batch(&all, &order).expect("its own rows");
         }
+        let rows = all.num_rows();
+        // Rows differ in size, so a quarter of a request is left free.
+        let fitting = rows * (SAMPLE_BYTES_MAX / 4 * 3) / all.get_array_memory_size().max(1);
+        let length = fitting.clamp(CHECKED_ROWS_MAX, COMPARED_KEYS_MAX);
+        // The server may judge each request by itself, so none is much shorter.
+        let length = rows.div_ceil(rows.div_ceil(length).max(1)).max(1);
+        let starts = (0..rows).step_by(length);
+        Vec::from_iter(starts.map(|start| all.slice(start, length.min(rows - start))))
     }
 }
 
@@ -353,8 +376,8 @@ impl Run<'_> {
         let (rows, _) = self.read_rows(file, plan, rows, ComparedRows::add).await?;
         let mut found = Replacements::default();
         let mut compared = 0;
-        for batch in rows.batches {
-            let (rows_ipc, count) = encode(&[batch]);
+        for batch in rows.into_requests() {
+            let (rows_ipc, count) = encode(&[batch], COMPARED_KEYS_MAX);
             let request = CheckRowsRequest {
                 table: table.name.to_string(),
                 rows_ipc: rows_ipc.into(),

@@ -13,8 +13,11 @@ use crate::{read::chunk::stream, table::row_key::hash_rows};
 /// The maximum number of rows in each sample of a `CheckRowsRequest`.
 pub const CHECKED_ROWS_MAX: usize = 4_000;
 
+/// The same for the rows whose keys are compared. Each request costs the server a scan.
+pub const COMPARED_KEYS_MAX: usize = 16_000;
+
 /// With two such samples, a request stays within the size limit of messages.
-const SAMPLE_BYTES_MAX: usize = 1_536 * 1_024;
+pub(super) const SAMPLE_BYTES_MAX: usize = 1_536 * 1_024;
 
 /// The rows at each end of a file that are all sampled, because exports overlap there.
 const END_ROWS: u64 = 500;
@@ -41,14 +44,14 @@ pub(super) fn select(rows: &RecordBatch, flags: impl Iterator<Item = bool>) -> R
 }
 
 /// One batch as an Arrow IPC stream, and its number of rows. It is thinned until it fits a request.
-pub(super) fn encode(batches: &[RecordBatch]) -> (Vec<u8>, u64) {
+pub(super) fn encode(batches: &[RecordBatch], rows_max: usize) -> (Vec<u8>, u64) {
     let Some(first) = batches.first() else {
         return (Vec::new(), 0);
     };
     let mut rows = concat_batches(first.schema_ref(), batches).expect("one schema");
     while rows.num_rows() > 0 {
         let encoded = stream(&rows);
-        if encoded.len() <= SAMPLE_BYTES_MAX && rows.num_rows() <= CHECKED_ROWS_MAX {
+        if encoded.len() <= SAMPLE_BYTES_MAX && rows.num_rows() <= rows_max {
             return (encoded, rows.num_rows() as u64);
         }
         rows = select(&rows, (0..rows.num_rows()).map(|row| row % 2 == 1));
@@ -96,7 +99,7 @@ impl SpacedRows {
 
     /// The sample as an Arrow IPC stream, and its number of rows.
     pub(super) fn finish(&self) -> (Vec<u8>, u64) {
-        encode(&self.batches)
+        encode(&self.batches, CHECKED_ROWS_MAX)
     }
 }
 
@@ -154,7 +157,7 @@ impl StatusRows {
 
     /// The rows as an Arrow IPC stream.
     pub(super) fn finish(&self) -> Vec<u8> {
-        encode(&self.batches).0
+        encode(&self.batches, CHECKED_ROWS_MAX).0
     }
 }
 

@@ -1,6 +1,6 @@
 //! `FileComparison`: compares the files of one export with the rows in effect, before any is sent.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use arrow::{
     array::{ArrayRef, RecordBatch, new_null_array},
@@ -19,7 +19,7 @@ use tagma_core::{
 
 use super::{
     super::{
-        row_keys::{ByKey, Cell, Column, KeyHash, NumberColumn, RowKeys},
+        row_keys::{ByKey, Cell, Column, KeyHash, KeySet, NumberColumn, RowKeys},
         scans::KeyReader,
     },
     hold::{DatedKey, FileChange, Hold, ScopeChange},
@@ -62,7 +62,7 @@ pub struct FileComparison {
     today: i32,
     /// Rows with a lower `_seq` are replaced by a dump.
     from: i64,
-    keys: HashSet<KeyHash>,
+    keys: KeySet,
     has_deletions: bool,
     scopes: BTreeMap<u64, Scope>,
     orders: ByKey<Order>,
@@ -171,7 +171,7 @@ impl FileComparison {
             facts,
             follows_parents: parent.is_some_and(|one| written(&one.table) >= written(&table.name)),
             from: catalog.replaced_before(&table.name, None),
-            keys: HashSet::new(),
+            keys: KeySet::default(),
             has_deletions: false,
             scopes: BTreeMap::new(),
             orders: ByKey::default(),

@@ -1,10 +1,10 @@
 //! What a file changes in its range of dates, and whether that is too surprising to load.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use tagma_core::{Message, message};
 
-use super::super::row_keys::KeyHash;
+use super::super::row_keys::{KeyHash, KeySet};
 
 /// More consecutive days without a row suggest that a date outside them is wrong.
 const GAP_DAYS_MAX: i32 = 7;
@@ -61,13 +61,13 @@ impl ScopeChange {
     /// are those of the whole file, and `has_later_days` refers to the table.
     pub(super) fn new(
         file: &[DatedKey],
-        file_keys: &HashSet<KeyHash>,
+        file_keys: &KeySet,
         stored: &[DatedKey],
         has_later_days: bool,
     ) -> Self {
         let start = file.iter().map(|row| row.time).min().unwrap_or(i64::MIN);
         let end = file.iter().map(|row| row.time).max().unwrap_or(i64::MAX);
-        let stored_keys: HashSet<KeyHash> = stored.iter().map(|row| row.key).collect();
+        let stored_keys: KeySet = stored.iter().map(|row| row.key).collect();
         let mut days: BTreeMap<i32, DayChange> = BTreeMap::new();
         for row in file {
             let day = days.entry(row.day).or_default();

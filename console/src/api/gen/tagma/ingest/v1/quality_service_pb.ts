@@ -842,7 +842,7 @@ export type CheckRowsRequest = Message<"tagma.ingest.v1.CheckRowsRequest"> & {
 
   /**
    * At most 4,000 rows to compare with the stored ones, as in `WriteRequest.rows_ipc`, without
-   * deletions. Empty: nothing is compared.
+   * deletions; 16,000 with the `key` of a `keyed` table. Empty: nothing is compared.
    *
    * @generated from field: bytes rows_ipc = 2;
    */
