@@ -1,6 +1,7 @@
 //! An order keeps its identity across people and guests: in two sources, and for its refunds.
 
 use anyhow::Result;
+use tagma_tests::harness::wait_until;
 
 use super::shop::Shop;
 
@@ -52,6 +53,29 @@ fn an_order_in_two_sources_counts_once_for_its_known_customer() -> Result<()> {
     assert_eq!(shop.totals("sales orders")?, "311 4");
     shop.undo(&shop.last_load()?)?;
     assert_eq!(shop.totals("sales orders")?, "310 3");
+    Ok(())
+}
+
+#[test]
+fn a_source_with_a_copy_of_every_order_adds_nothing() -> Result<()> {
+    let status = "status: {value: state, counted: [paid], pending: [open]}";
+    let sources = event(&[&format!("web, {status}"), "till"]);
+    let shop = Shop::start(&[MEMBER, &table("web"), &table("till")])?;
+    // More than the leader can list.
+    let rows = (0..100_100).map(|order| format!("m{},2025-03-02,W{order},paid,1\n", order % 500));
+    let rows = String::from_iter(rows);
+    let web = ",2025-03-01,G1,paid,7\nm2,2025-03-01,C1,open,20\n";
+    shop.load("web", &format!("{HEADER}{rows}{web}"))?;
+    let till = "m1,2025-03-01,G1,paid,7\nm2,2025-03-01,C1,paid,20\n";
+    shop.load("till", &format!("{HEADER}{rows}{till}"))?;
+    shop.apply(&[&sources])?;
+    wait_until("the orders are matched", || {
+        let totals = shop.totals("sales orders")?;
+        Ok((totals == "100127 100102").then_some(()).ok_or(totals))
+    })?;
+    shop.expect_warnings(&[])?;
+    shop.apply(&[&sources])?;
+    assert_eq!(shop.totals("sales orders")?, "100127 100102");
     Ok(())
 }
 

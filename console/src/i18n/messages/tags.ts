@@ -11,6 +11,8 @@ export default {
   event_lines_without_time:
     "事件“{event}”未计入“{source}”中没有时间的 {rows:number} 行[（金额 {amount}）]",
   event_not_checked: "未能检查事件“{event}”是否有尚未归类的状态",
+  event_partly_matched:
+    "事件“{event}”较早的订单或其退款可能统计有误，因为有太多订单在另一张表中属于不同的客户：请在两张表中使用相同的标识",
   event_orders_not_checked:
     "尚未检查事件“{event}”的最新数据中是否有尚未归类的状态，或与订单不符的行，请稍后重试",
   event_problems_withheld:

@@ -298,6 +298,9 @@ fn due_events(
 async fn check(context: &Context, point: &ReadPoint, event: &BusinessEvent) -> EventCheck {
     let start = Instant::now();
     let mut findings = Findings::default();
+    if event.sources.iter().any(|source| source.matched.is_partial) {
+        findings.incomplete = Some(EventWarning::PartlyMatched(event.name.clone()));
+    }
     let mut needs_retry = false;
     if let Err(error) = search(context, point, event, &mut findings).await {
         tracing::warn!(event = %event.name, %error, "cannot check the rows of an event");

@@ -103,25 +103,49 @@ pub(in crate::service) async fn matched_orders(
 ) -> Result<Vec<MatchedOrders>> {
     let search = Search { context, point };
     let mut yielded = vec![Vec::new(); event.sources.len()];
+    let mut all = vec![MatchedOrders::default(); event.sources.len()];
     for pair in comparable_pairs(event) {
-        for (hash, first_yields) in search.shared_orders(event, pair).await? {
+        let [first, second] = pair.map(|position| &event.sources[position]);
+        let first_yields = rank(event, first) > rank(event, second);
+        let yielding = pair[usize::from(!first_yields)];
+        let is_declared = is_declared(first, second);
+        let mut shared = search.shared_orders(event, pair, is_declared).await?;
+        let mut is_full = shared.len() == ORDERS_MAX;
+        if is_full && !is_declared {
+            // So many equal orders are no coincidence: one source has the other's numbers.
+            if event.sources[yielding].yields_to.is_none() && all[yielding].copied_source.is_none()
+            {
+                let copied = if first_yields { second } else { first };
+                all[yielding].copied_source = Some(copied.name.clone());
+                shared.clear();
+            }
+            // The event's check reports the orders of one owner that still count twice.
+            let of_two_owners = search.shared_orders(event, pair, true).await?;
+            is_full = of_two_owners.len() == ORDERS_MAX;
+            shared.extend(of_two_owners);
+        }
+        all[yielding].is_partial |= is_full;
+        for (hash, first_yields) in shared {
             yielded[pair[usize::from(!first_yields)]].push(hash);
         }
     }
-    let mut all = Vec::new();
-    for (source, yielded) in event.sources.iter().zip(yielded) {
-        let mut refunded = Vec::new();
+    for ((source, yielded), matched) in event.sources.iter().zip(yielded).zip(&mut all) {
+        matched.yielded = OrderKeys::new(yielded);
         if has_keyed_refunds(source) {
-            refunded = search.refunded_orders(&alone(event, source)).await?;
+            let refunded = search.refunded_orders(&alone(event, source)).await?;
+            let counted = refunded.iter().filter(|(_, counts)| *counts);
+            matched.is_partial |= refunded.len() == ORDERS_MAX;
+            matched.counted = OrderKeys::new(counted.map(|(hash, _)| *hash).collect());
+            matched.refunded = OrderKeys::new(refunded.into_iter().map(|(hash, _)| hash).collect());
         }
-        let counted = refunded.iter().filter(|(_, counts)| *counts);
-        all.push(MatchedOrders {
-            yielded: OrderKeys::new(yielded),
-            counted: OrderKeys::new(counted.map(|(hash, _)| *hash).collect()),
-            refunded: OrderKeys::new(refunded.into_iter().map(|(hash, _)| hash).collect()),
-        });
     }
     Ok(all)
+}
+
+/// Of two sources, that with the lower rank counts an order: the one that yields to fewer others,
+/// and then one with refunds.
+fn rank(event: &BusinessEvent, source: &EventSource) -> (usize, bool) {
+    (yield_depth(event, source), !source.has_refund_lines())
 }
 
 /// An event with only `source`, and with all of its orders.
@@ -136,12 +160,13 @@ fn alone(event: &BusinessEvent, source: &EventSource) -> BusinessEvent {
 
 impl Search<'_> {
     /// The orders whose key, day and amount agree in two sources, each with whether the first one
-    /// yields it. The source that counts is the one that yields to fewer others, then one with
-    /// refunds, then the one that knows the customer, and then the first.
+    /// yields it. With equal ranks, the source that knows the customer counts, and then the first.
+    /// If `shards_compare`, the orders that have one owner in both are omitted.
     async fn shared_orders(
         &self,
         event: &BusinessEvent,
         pair: [usize; 2],
+        shards_compare: bool,
     ) -> Result<Vec<(u64, bool)>> {
         let sources = pair.map(|position| &event.sources[position]);
         let mut both = alone(event, sources[0]);
@@ -188,8 +213,7 @@ impl Search<'_> {
                 ranges = ranges.join(" AND ")
             )
         };
-        let [first_rank, second_rank] =
-            sources.map(|source| (yield_depth(event, source), !source.has_refund_lines()));
+        let [first_rank, second_rank] = sources.map(|source| rank(event, source));
         let first_yields = if first_rank == second_rank {
             format!(
                 "a.owner < {guests} AND b.owner >= {guests}",
@@ -198,8 +222,7 @@ impl Search<'_> {
         } else {
             (first_rank > second_rank).to_string()
         };
-        // Shards compare the orders of one owner by themselves.
-        let is_needed = if is_declared(sources[0], sources[1]) {
+        let is_needed = if shards_compare {
             "a.owner <> b.owner"
         } else {
             "a.total <> 0"
@@ -303,9 +326,6 @@ impl Search<'_> {
             let hashes = hashes.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
             let flags = hashes.into_iter().zip(batch.column(0).as_boolean());
             orders.extend(flags.filter_map(|(hash, flag)| Some((hash?, flag == Some(true)))));
-        }
-        if orders.len() == ORDERS_MAX {
-            tracing::warn!(limit = ORDERS_MAX, "an event has too many matched orders");
         }
         Ok(orders)
     }

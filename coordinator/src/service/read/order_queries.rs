@@ -104,6 +104,7 @@ pub(in crate::service) fn stored_form(event: &BusinessEvent, scope: &dyn Scope) 
     let mut stored = event.clone();
     for source in &mut stored.sources {
         source.yields_to = None;
+        source.matched.copied_source = None;
         source.matches_refunds = false;
         if !source.has_orders() {
             continue;
@@ -168,7 +169,7 @@ pub(super) fn order_queries(
         queries.extend(mixed_line_signs(event, source, input)?);
     }
     for (own, source) in stored.sources.iter_mut().zip(&event.sources) {
-        own.yields_to.clone_from(&source.yields_to);
+        own.yields_to = source.preferred_source().cloned();
     }
     queries.extend(shared_orders(&stored, scope, rows_of)?);
     Ok(queries)

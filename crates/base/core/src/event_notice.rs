@@ -105,6 +105,8 @@ pub enum EventWarning {
     Order(Name, OrderProblem),
     /// The check of the event's newest rows has not finished yet.
     OrdersUnchecked(Name),
+    /// Its sources or refunds share more orders across owners than can be matched.
+    PartlyMatched(Name),
     /// The check has found problems, whose figures the caller may not see.
     Withheld(Name),
     /// A table that is read, through an event or directly, has this problem.
@@ -270,6 +272,12 @@ impl ToMessage for EventWarning {
                 "event_orders_not_checked",
                 "the newest rows of event `{event}` have not been checked for unclassified \
                  statuses, or for rows that do not fit their orders: repeat the request later",
+                event
+            ),
+            Self::PartlyMatched(event) => message!(
+                "event_partly_matched",
+                "event `{event}` may count older orders or their refunds wrongly, because too many \
+                 have another customer in another table: give them the same identifiers there",
                 event
             ),
             Self::Withheld(event) => message!(

@@ -110,10 +110,12 @@ impl<'a> EventPart<'a> {
         has_lines.then(|| table.as_ref().unwrap_or(orders))
     }
 
-    /// The source of `yields_to`.
+    /// The source that is searched for the same owner's copy of each order.
     pub(super) fn other(&self) -> Option<&'a TypedSource> {
-        let number = self.event.yielded_to(self.number)?;
-        Some(&self.typed.sources[number].0)
+        let sources = &self.event.sources;
+        let name = sources[self.number].preferred_source()?;
+        let other = &self.typed.sources[sources.iter().position(|one| one.name == *name)?].0;
+        (other.key.len() == self.orders().key.len()).then_some(other)
     }
 
     /// Whether some of its orders may count in another source instead.
@@ -268,11 +270,19 @@ impl<'a> EventPart<'a> {
         Ok(rows.derived(name, distinct(columns)?, derivation))
     }
 
-    /// The plan of a fact that says only whether a source has a row.
+    /// The plan of a fact that says only whether the other `source` has an order. Unless the
+    /// definition prefers that source, the order must count there.
     fn presence_plan(&self, source: &TypedSource) -> Result<LinePlan, BindError> {
         let values = [ColumnType::Bool, ColumnType::Int].map(|own| or_null(None, own));
-        let zone = self.zone_of_filter(source);
-        self.plan(&source.tables, source.filter.clone(), &values, zone)
+        let own = &self.event.sources[self.number];
+        let mut filter = source.filter.clone();
+        let mut sources = self.event.sources.iter();
+        let copied = sources.find(|one| own.preferred_source() == Some(&one.name));
+        if let Some(copied) = copied.filter(|_| own.yields_to.is_none()) {
+            let counts = source.counts(copied.counted_classes());
+            filter = Some(Scalar::And(filter.into_iter().chain([counts]).collect()).normalize());
+        }
+        self.plan(&source.tables, filter, &values, self.zone_of_filter(source))
     }
 
     /// The plan of a fact about the source's own orders, and the type of its amount.

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::definition::BusinessEvent;
+use super::definition::{BusinessEvent, EventSource};
+use crate::schema::Name;
 
 /// The 64-bit hashes of the keys of some orders, ascending. A clone is O(1).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +23,12 @@ pub struct MatchedOrders {
     pub refunded: OrderKeys,
     /// Those of `refunded` that count.
     pub counted: OrderKeys,
+    /// A source that has too many of its orders to list. Shards then compare by key and owner.
+    #[serde(default)]
+    pub copied_source: Option<Name>,
+    /// Whether more orders were found than a list can hold.
+    #[serde(default)]
+    pub is_partial: bool,
 }
 
 impl OrderKeys {
@@ -47,7 +54,15 @@ impl OrderKeys {
 impl MatchedOrders {
     /// Whether nothing was found.
     pub fn is_empty(&self) -> bool {
-        self.yielded.is_empty() && self.refunded.is_empty()
+        *self == Self::default()
+    }
+}
+
+impl EventSource {
+    /// The source in which a shard looks for the same owner's copy of each order.
+    pub fn preferred_source(&self) -> Option<&Name> {
+        let found = self.matched.copied_source.as_ref();
+        self.yields_to.as_ref().or(found)
     }
 }
 
@@ -64,12 +79,17 @@ impl BusinessEvent {
     /// Gives a new definition the matched orders of the `stored` one, for each source whose orders
     /// have the same keys. Applying an unchanged file therefore changes no figure.
     pub fn keep_matched_orders(&mut self, stored: &Self) {
+        let has_same_keys = |a: &EventSource, b: &EventSource| {
+            (&a.name, &a.table, &a.occurrence) == (&b.name, &b.table, &b.occurrence)
+        };
+        // Another order of preference could make two sources yield to each other.
+        let mut pairs = self.sources.iter().zip(&stored.sources);
+        let has_same_order = self.sources.len() >= stored.sources.len()
+            && pairs.all(|(a, b)| has_same_keys(a, b) && a.yields_to == b.yields_to);
         for source in &mut self.sources {
-            let old = stored.sources.iter().find(|old| {
-                (&old.name, &old.table, &old.occurrence)
-                    == (&source.name, &source.table, &source.occurrence)
-            });
+            let old = stored.sources.iter().find(|old| has_same_keys(old, source));
             source.matched = old.map(|old| old.matched.clone()).unwrap_or_default();
+            source.matched.copied_source.take_if(|_| !has_same_order);
         }
     }
 }
