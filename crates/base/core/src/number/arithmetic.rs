@@ -1,10 +1,11 @@
 //! `+ − × ÷` and averages. Sums, differences and products are exact; quotients and averages are
 //! truncated toward zero.
 
+use ethnum::U256;
+
 use super::{
-    decimal::{DIGITS_MAX, Decimal, power_of_ten},
+    decimal::{DIGITS_MAX, Decimal, power_of_ten, product},
     error::NumberError,
-    wide::U256,
 };
 
 /// Scale of every quotient.
@@ -38,17 +39,16 @@ impl Decimal {
         }
         let (left, right) = (self.magnitude_at(scale)?, other.magnitude_at(scale)?);
         let (left_negative, right_negative) = (self.unscaled() < 0, other.unscaled() < 0);
+        // Each magnitude has at most 76 digits, so their sum fits.
         if left_negative == right_negative {
-            let size = left.sum(right).ok_or(NumberError::Overflow)?;
-            return Self::signed(left_negative, size, scale);
+            return Self::signed(left_negative, left + right, scale);
         }
-        match left.difference(right) {
-            Some(size) => Self::signed(left_negative, size, scale),
-            None => {
-                let size = right.difference(left).ok_or(NumberError::Overflow)?;
-                Self::signed(right_negative, size, scale)
-            }
-        }
+        let is_negative = if left < right {
+            right_negative
+        } else {
+            left_negative
+        };
+        Self::signed(is_negative, left.abs_diff(right), scale)
     }
 
     /// Exact difference, at the greater scale.
@@ -65,7 +65,7 @@ impl Decimal {
     /// [`NumberError::Overflow`] where digits or scale go beyond 38.
     pub fn mul(self, other: Self) -> Result<Self, NumberError> {
         let scale = product_scale(self.scale(), other.scale()).ok_or(NumberError::Overflow)?;
-        let size = U256::product(
+        let size = product(
             self.unscaled().unsigned_abs(),
             other.unscaled().unsigned_abs(),
         );
@@ -85,8 +85,8 @@ impl Decimal {
             let power = power_of_ten(u32::from(scale)).ok_or(NumberError::Overflow)?;
             Ok::<_, NumberError>(power.unsigned_abs())
         };
-        let numerator = U256::product(self.unscaled().unsigned_abs(), factor(other.scale())?);
-        let divisor = U256::product(other.unscaled().unsigned_abs(), factor(self.scale())?);
+        let numerator = product(self.unscaled().unsigned_abs(), factor(other.scale())?);
+        let divisor = product(other.unscaled().unsigned_abs(), factor(self.scale())?);
         let negative = (self.unscaled() < 0) != (other.unscaled() < 0);
         let size = quotient(numerator, divisor, DIVISION_SCALE)?;
         Self::signed(negative, size, DIVISION_SCALE).map(Some)
@@ -98,20 +98,19 @@ impl Decimal {
     }
 }
 
-/// `numerator ÷ divisor` with `digits` more digits, truncated.
+/// `numerator ÷ divisor` with `digits` more digits, truncated. The divisor must not be 0.
 fn quotient(numerator: U256, divisor: U256, digits: u8) -> Result<U256, NumberError> {
-    if let Some(scaled) = numerator.times(10_u128.pow(digits.into())) {
-        let (result, _) = scaled.divide(divisor).ok_or(NumberError::Overflow)?;
-        return Ok(result);
+    if let Some(scaled) = numerator.checked_mul(U256::new(10_u128.pow(digits.into()))) {
+        return Ok(scaled / divisor);
     }
-    let (mut result, mut rest) = numerator.divide(divisor).ok_or(NumberError::Overflow)?;
+    let (mut result, mut rest) = numerator.div_rem(divisor);
     for _ in 0..digits {
-        let next = rest.times(10).ok_or(NumberError::Overflow)?;
-        let (digit, remainder) = next.divide(divisor).ok_or(NumberError::Overflow)?;
+        // The rest is below the divisor, which has at most 76 digits.
+        let (digit, remainder) = (rest * 10).div_rem(divisor);
         rest = remainder;
-        result = result
-            .times(10)
-            .and_then(|r| r.sum(digit))
+        let shifted = result.checked_mul(U256::new(10));
+        result = shifted
+            .and_then(|own| own.checked_add(digit))
             .ok_or(NumberError::Overflow)?;
     }
     Ok(result)
@@ -132,9 +131,6 @@ pub fn avg(sum: Decimal, count: u64) -> Result<Option<Decimal>, NumberError> {
         return Ok(None);
     }
     let scale = avg_scale(sum.scale());
-    let size = sum.magnitude_at(scale)?;
-    let (size, _) = size
-        .divide(U256::from(u128::from(count)))
-        .ok_or(NumberError::Overflow)?;
+    let size = sum.magnitude_at(scale)? / U256::from(count);
     Decimal::signed(sum.unscaled() < 0, size, scale).map(Some)
 }

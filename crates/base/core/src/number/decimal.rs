@@ -2,7 +2,9 @@
 
 use std::cmp::Ordering;
 
-use super::{error::NumberError, wide::U256};
+use ethnum::U256;
+
+use super::error::NumberError;
 
 /// Maximum number of digits in a number.
 pub const DIGITS_MAX: u32 = 38;
@@ -60,7 +62,7 @@ impl Decimal {
 
     /// Builds a decimal from a sign and a magnitude.
     pub(super) fn signed(negative: bool, size: U256, scale: u8) -> Result<Self, NumberError> {
-        let size = size.narrow().filter(|size| *size < BOUND);
+        let size = u128::try_from(size).ok().filter(|size| *size < BOUND);
         let size = size.ok_or(NumberError::Overflow)?.cast_signed();
         Self::new(if negative { -size } else { size }, scale)
     }
@@ -84,10 +86,7 @@ impl Decimal {
     pub(super) fn magnitude_at(self, scale: u8) -> Result<U256, NumberError> {
         let step = u32::from(scale.saturating_sub(self.scale));
         let factor = power_of_ten(step).ok_or(NumberError::Scale(step))?;
-        Ok(U256::product(
-            self.unscaled.unsigned_abs(),
-            factor.unsigned_abs(),
-        ))
+        Ok(product(self.unscaled.unsigned_abs(), factor.unsigned_abs()))
     }
 
     /// The number with `scale` digits after the point. Extra digits are truncated toward zero.
@@ -132,8 +131,8 @@ impl Ord for Decimal {
             return self.unscaled.cmp(&other.unscaled);
         }
         let factor = |scale: u8| power_of_ten(u32::from(scale)).unwrap_or(1).unsigned_abs();
-        let left = U256::product(self.unscaled.unsigned_abs(), factor(other.scale));
-        let right = U256::product(other.unscaled.unsigned_abs(), factor(self.scale));
+        let left = product(self.unscaled.unsigned_abs(), factor(other.scale));
+        let right = product(other.unscaled.unsigned_abs(), factor(self.scale));
         if self.unscaled < 0 {
             right.cmp(&left)
         } else {
@@ -155,3 +154,8 @@ impl PartialEq for Decimal {
 }
 
 impl Eq for Decimal {}
+
+/// `a × b`, which is always exact.
+pub(super) fn product(a: u128, b: u128) -> U256 {
+    U256::new(a) * U256::new(b)
+}

@@ -1,6 +1,11 @@
 //! Converts floats to decimals before they are summed, so that sums do not depend on row order.
 
-use super::{decimal::Decimal, error::NumberError, wide::U256};
+use ethnum::U256;
+
+use super::{
+    decimal::{Decimal, product},
+    error::NumberError,
+};
 
 /// Scale at which floats are rounded.
 pub const FLOAT_SCALE: u8 = 9;
@@ -30,7 +35,7 @@ pub fn from_f64(value: f64) -> Result<Decimal, NumberError> {
     // The value is mantissa × 2^exponent; mantissa × 10^9 is below 2^83.
     let scaled = u128::from(mantissa) * UNIT;
     let size = match u32::try_from(exponent) {
-        Ok(left) if scaled == 0 || left < 128 => U256::product(scaled, 1_u128 << left.min(127)),
+        Ok(left) if scaled == 0 || left < 128 => product(scaled, 1_u128 << left.min(127)),
         Ok(_) => return Err(NumberError::Overflow),
         Err(_) => U256::from(shifted_right_rounded(scaled, exponent.unsigned_abs())),
     };

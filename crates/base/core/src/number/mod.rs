@@ -9,7 +9,6 @@ mod error;
 mod float;
 mod text;
 mod thousands;
-mod wide;
 
 pub use self::arithmetic::{avg, avg_scale, division_scale, product_scale};
 pub use self::decimal::{DIGITS_MAX, Decimal, power_of_ten};

@@ -205,24 +205,9 @@ fn split_password(url: &str) -> Result<(String, Option<String>), Failure> {
     if !kept.is_empty() {
         url += &format!("?{}", kept.join("&"));
     }
-    let password = percent_decode(password)?;
-    Ok((url, Some(password).filter(|text| !text.is_empty())))
-}
-
-fn percent_decode(text: &str) -> Result<String, Failure> {
-    let mut parts = text.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        let digits = part.get(..2).filter(|digits| !digits.starts_with('+'));
-        if let Some(byte) = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            bytes.push(byte);
-            bytes.extend(part.bytes().skip(2));
-        } else {
-            bytes.push(b'%');
-            bytes.extend(part.bytes());
-        }
-    }
-    String::from_utf8(bytes).map_err(|_| usage("the password must be percent-encoded UTF-8"))
+    let password = percent_encoding::percent_decode_str(password).decode_utf8();
+    let password = password.map_err(|_| usage("the password must be percent-encoded UTF-8"))?;
+    Ok((url, (!password.is_empty()).then(|| password.into_owned())))
 }
 
 #[cfg(test)]

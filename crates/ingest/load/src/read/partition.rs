@@ -93,16 +93,8 @@ pub(crate) fn infer_partition_types(scans: &mut [&mut Scan]) {
 
 /// Hive writes special characters as `%3A`.
 fn unescaped(value: &str) -> String {
-    let mut parts = value.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let code = part
-            .get(..2)
-            .and_then(|hex| u8::from_str_radix(hex, 16).ok());
-        bytes.push(code.unwrap_or(b'%'));
-        bytes.extend_from_slice(&part.as_bytes()[if code.is_some() { 2 } else { 0 }..]);
-    }
-    String::from_utf8(bytes).unwrap_or_else(|_| value.to_owned())
+    let decoded = percent_encoding::percent_decode_str(value).decode_utf8();
+    decoded.unwrap_or(value.into()).into_owned()
 }
 
 /// A file's chunks with its partition columns appended.
