@@ -170,8 +170,8 @@ fn letters(server: &Server) -> Result<()> {
             .args(["--endpoint", client.endpoint()])
             .output()?;
         let text = String::from_utf8(printed.stdout)?;
-        let released = ["table", "source", "row", "reason", "as it came"].join(separator);
-        assert_eq!(text.lines().next(), Some(released.as_str()));
+        let heading = ["table", "source", "row", "reason", "original"].join(separator);
+        assert_eq!(text.lines().next(), Some(heading.as_str()));
     }
     let one = client.ask(&["dead-letter", "list", "--limit", "1"])?;
     assert_eq!(one["letters"].as_array().map(Vec::len), Some(1), "{one}");

@@ -120,8 +120,7 @@ fn a_new_source_upgrades_the_parts_that_were_not_edited() -> Result<()> {
     let rows = format!("{header}H1,{},K8,光子嫩肤,300,正常\n", day(3));
     let flags = ["--id=客户编号", "--time=划扣时间", "--create"];
     load(&server, "划扣记录", &rows, &flags)?;
-    // The key is that of version 0.4.
-    let flags = ["--install", "--map=crm_members.stored_value=卡里还有"];
+    let flags = ["--install", "--map=members.balance=卡里还有"];
     let answer = init(&server, "clinic", "second", &flags)?;
     let upgraded = names(&answer, "tag", "outdated");
     for tag in ["credit", "last_visit", "customer_layer", "next_offer"] {
@@ -158,7 +157,7 @@ fn choices_steer_the_purchase_and_other_tables_fit_beside_it() -> Result<()> {
     assert_eq!(client.count("TRUE")?, 1);
     assert_eq!(client.count("EXISTS (SELECT 1 FROM checkups)")?, 0);
     let note = |answer: &Value, text: &str| answer["notes"].to_string().contains(text);
-    let flags = ["--dry-run", "--map=store_sales=till"];
+    let flags = ["--dry-run", "--map=purchase=till"];
     let answer = init(&server, "retail", "saved", &flags)?;
     assert!(note(&answer, "`package_order` already defines"), "{answer}");
 
@@ -167,7 +166,7 @@ fn choices_steer_the_purchase_and_other_tables_fit_beside_it() -> Result<()> {
     load(&server, "till", &csv, &["--id=id", "--time=at", "--create"])?;
     for (choice, expected) in [
         ("--map=purchase.amount=status", "one of amount, margin"),
-        ("--map=store_sales.amonut=margin", "reads no table"),
+        ("--map=purchase.amonut=margin", "reads no table"),
     ] {
         let wrong = ["init", "--template=retail", "--map=purchase=till", choice];
         let wrong = client.refused(&wrong)?;
@@ -181,12 +180,10 @@ fn choices_steer_the_purchase_and_other_tables_fit_beside_it() -> Result<()> {
     let flags = [
         "--install",
         "--map=visit=door",
-        "--map=store_sales=till",
-        "--map=store_sales.amount=margin",
-        "--map=online_events:view=seen",
+        "--map=purchase=till",
+        "--map=purchase.amount=margin",
     ];
-    let answer = init(&server, "retail", "retail", &flags)?;
-    assert!(note(&answer, "`online_events:view` no longer"), "{answer}");
+    init(&server, "retail", "retail", &flags)?;
     assert_eq!(client.count("total_spend = 70 AND visits_365d = 1")?, 1);
     let shown = client.ask(&["campaign", "show", "wake_dormant"])?;
     assert_eq!(shown["title"], "Wake dormant customers");

@@ -105,7 +105,7 @@ pub(crate) async fn compare(
     let Some(request) = request else {
         return Ok((conflicts, MappedProject::default()));
     };
-    let choices = Choices::new(&request.targets, &texts)?;
+    let choices = Choices::new(&request.targets)?;
     let mut problem = None;
     let proposals = match proposals(context, choices.event_tables(&catalog)).await {
         // The user must still see the mapping, to choose other tables.

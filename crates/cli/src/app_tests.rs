@@ -196,11 +196,11 @@ async fn a_profile_is_shown_under_the_headings_of_its_template() {
         "type\tvalue\tfirst seen in\trow\tindex",
         "phone\t+8613800138000\ta.csv\t3\t7",
         "价值",
-        "category\ttag\tvalue\tcalled\tas of",
+        "category\ttag\tvalue\ttitle\tas of",
         "消费\trecency\t7\tRecency\t1998-07-01T00:00:00Z",
         "visits\trow",
         "1998-07-01T00:00:00Z\tstore: 7, amount: 12.50",
-        "segment\tcalled",
+        "segment\ttitle",
         "loyal\t\n",
     ];
     assert_eq!((code, data), (0, lines.join("\n")));

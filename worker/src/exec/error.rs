@@ -55,10 +55,6 @@ pub enum Error {
     /// This shard's part of a global SQL query failed.
     #[error("the shard cannot execute the SQL")]
     Everybody(#[from] global::Error),
-    /// The coordinator is an older version that plans the SQL differently. A retry with another
-    /// holder or coordinator may succeed.
-    #[error("the coordinator runs an older version of Tagma: retry, or upgrade the coordinators")]
-    OlderCoordinator,
     /// The worker does not know a time zone.
     #[error("unknown time zone")]
     Zone(#[from] TimeError),
@@ -125,7 +121,6 @@ impl Error {
             Self::Everybody(source) => source.kind(),
             Self::Table(source) => source.kind(),
             Self::Model(source) => source.kind(),
-            Self::OlderCoordinator => ErrorKind::Unavailable,
             Self::Zone(_) => ErrorKind::Invalid,
             Self::Arrow(_) | Self::BrokenOff(_) => ErrorKind::Internal,
         }

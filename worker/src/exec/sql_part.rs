@@ -8,11 +8,11 @@ use futures::stream::{BoxStream, StreamExt};
 use tagma_core::job::SqlQuestion;
 use tagma_core::{OneId, ShardId, time};
 use tagma_engine::OrdinalSet;
-use tagma_sql::global::{self, PartRef, Question, answer_part};
+use tagma_sql::global::{PartRef, Question, answer_part};
 use tagma_sql::tables::{EnginePeople, EngineTag};
 use tagma_sql::{ShardAt, SqlThreads, Stop, TableAt, stored_schema, to_ipc};
 
-use super::error::{Error, Result};
+use super::error::Result;
 use super::snapshot::Snapshot;
 use crate::tags::Tags;
 
@@ -43,13 +43,7 @@ pub async fn sql_part(
     row_scope: Option<OrdinalSet>,
     segments: Vec<OrdinalSet>,
 ) -> Result<PartStream> {
-    let mut asked = of.question;
-    if !asked.has_scan_fallback {
-        // Version 0.3.0 plans every keyed table as one with keys per person.
-        for table in &mut asked.tables {
-            table.key_scope = None;
-        }
-    }
+    let asked = of.question;
     let cluster_zone = time::zone(&asked.cluster_zone)?;
     let mut columns = Vec::with_capacity(asked.published.len());
     let sections = snapshot
@@ -92,13 +86,7 @@ pub async fn sql_part(
     let (sql, stopped, part) = (threads.sql().clone(), stop.clone(), of.part);
     let rows = threads
         .run(async move { answer_part(&sql, &question, part, &shard, stopped).await })
-        .await?;
-    let rows = match rows {
-        Err(global::Error::OtherVersion) if !asked.has_scan_fallback => {
-            return Err(Error::OlderCoordinator);
-        }
-        rows => rows?,
-    };
+        .await??;
     let rows = rows.map(|batch| -> Result<Bytes> { Ok(to_ipc(&batch?)?) });
     Ok(threads.ahead(rows.boxed(), stop))
 }

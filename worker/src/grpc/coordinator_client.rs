@@ -247,11 +247,7 @@ impl CoordinatorClient for GrpcCoordinatorClient {
                     .await
             }
         };
-        match self.ask(ENTRY_TIMEOUT, call).await {
-            // A cluster with a coordinator of version 0.3.0 has no archive.
-            Err(error) if error.kind == ErrorKind::Incompatible => Ok(()),
-            result => result.map(drop),
-        }
+        self.ask(ENTRY_TIMEOUT, call).await.map(drop)
     }
 
     async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, CoordinatorError> {

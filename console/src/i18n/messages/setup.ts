@@ -22,6 +22,4 @@ export default {
     "这是根据数据建议的口径。核对并确认之前，相关数字会标为“待确认”{event:omit}",
   template_amount_defined: "“{key}”已由“{event}”定义，所做的选择不生效，请修改该定义",
   template_language: "模板没有“{language}”的文案，请选择 zh 或 en",
-  mapping_obsolete_key:
-    "对“{key}”的选择已不再生效：模板只读取业务事件和带业务含义的标签，请为它另行定义事件或标签",
 };

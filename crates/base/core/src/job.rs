@@ -117,8 +117,7 @@ pub struct SqlQuestion {
     /// The caller's row scope, which limits the rows that the query sees; `None`: all people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub within: Option<SqlRowScope>,
-    /// Whether the coordinator computes a part from table scans if a worker plans it differently.
-    /// Version 0.3.0 does not.
+    /// Always true. Without it, a worker of version 0.5.0 would plan table-wide keys per person.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_scan_fallback: bool,
     /// Those of `tables` whose rows are the members of a saved segment.

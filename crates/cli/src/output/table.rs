@@ -10,7 +10,6 @@ use super::terminal::{instant, printable, with_local_times};
 pub(crate) struct Grid {
     heading: Vec<String>,
     rows: Vec<Vec<String>>,
-    has_released_heading: bool,
 }
 
 impl Grid {
@@ -18,14 +17,6 @@ impl Grid {
         Self {
             heading: heading.iter().map(|&name| name.to_owned()).collect(),
             ..Self::default()
-        }
-    }
-
-    /// Keeps the released names of `title`, `min` and `max` in tab-separated output, for scripts.
-    pub(crate) fn with_released_heading(heading: &[&str]) -> Self {
-        Self {
-            has_released_heading: true,
-            ..Self::new(heading)
         }
     }
 
@@ -58,13 +49,7 @@ impl Grid {
         if for_terminal {
             return self.framed();
         }
-        let heading = Vec::from_iter(self.heading.iter().map(|name| match name.as_str() {
-            "title" if self.has_released_heading => "called".to_owned(),
-            "min" if self.has_released_heading => "least".to_owned(),
-            "max" if self.has_released_heading => "greatest".to_owned(),
-            _ => name.clone(),
-        }));
-        let lines = std::iter::once(&heading).chain(&self.rows);
+        let lines = std::iter::once(&self.heading).chain(&self.rows);
         let lines: Vec<String> = lines.map(|cells| plain(cells)).collect();
         lines.join("\n")
     }
@@ -129,16 +114,6 @@ mod tests {
         grid.row(["a\tb".to_owned(), "3".to_owned()]);
         grid.row(["城市".to_owned(), "4".to_owned()]);
         assert_eq!(grid.render(false), "tag\tpeople\na b\t3\n城市\t4");
-    }
-
-    #[test]
-    fn only_tab_separated_output_keeps_released_headings() {
-        let heading = ["title", "min", "max"];
-        let grid = Grid::with_released_heading(&heading);
-        assert_eq!(grid.render(false), "called\tleast\tgreatest");
-        assert_eq!(grid.csv(), "title,min,max");
-        assert!(grid.render(true).contains("title"));
-        assert_eq!(Grid::new(&heading).render(false), "title\tmin\tmax");
     }
 
     #[test]

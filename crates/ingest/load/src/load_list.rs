@@ -29,11 +29,6 @@ pub async fn list_loads(
             before: all.next_before,
         };
         let mut page = connection.list_loads(request).await?;
-        // An older server returns all loads.
-        page.loads.retain(|load| {
-            table.is_none_or(|table| table.as_str() == load.table)
-                && before.is_none_or(|before| load.producer < before)
-        });
         all.loads.append(&mut page.loads);
         all.next_before = page.next_before;
         all.last_write_unix_us = page.last_write_unix_us;

@@ -103,11 +103,6 @@ impl ObjectBuilder {
         &self.directory
     }
 
-    /// Bytes collected so far, without directory and footer: for writers that bound an object.
-    pub fn body_length(&self) -> usize {
-        self.body.len()
-    }
-
     /// The nonce that the object carries.
     pub fn nonce(&self) -> Nonce {
         self.header.nonce

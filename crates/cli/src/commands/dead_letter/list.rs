@@ -6,7 +6,7 @@ use tagma_proto::pb::ingest::v1::StoredDeadLetter;
 
 use super::{chosen::Chosen, pages::Pages};
 use crate::{
-    console::{Console, Format},
+    console::Console,
     output::{Grid, Instant},
 };
 
@@ -82,13 +82,7 @@ pub(crate) async fn run(
     if console.json(&answer)? {
         return Ok(());
     }
-    // Scripts may depend on the released header of CSV and tab-separated output.
-    let original = if console.is_terminal() && console.format() == Format::Table {
-        "original"
-    } else {
-        "as it came"
-    };
-    let mut grid = Grid::new(&["table", "source", "row", "reason", original]);
+    let mut grid = Grid::new(&["table", "source", "row", "reason", "original"]);
     for letter in answer.letters {
         grid.row([
             letter.table,

@@ -143,7 +143,7 @@ fn by_template(answer: &ProfileAnswer, console: &mut Console) -> Result<(), Fail
 
 /// Tags with a value.
 fn tags<'a>(tags: impl Iterator<Item = &'a TagAnswer>) -> Grid {
-    let mut grid = Grid::with_released_heading(&["category", "tag", "value", "title", "as of"]);
+    let mut grid = Grid::new(&["category", "tag", "value", "title", "as of"]);
     for tag in tags {
         let Some(value) = &tag.value else {
             continue;
@@ -176,7 +176,7 @@ fn rows(table: &TableAnswer, console: &mut Console) -> Result<(), Failure> {
 }
 
 fn segments<'a>(segments: impl Iterator<Item = &'a SegmentAnswer>) -> Grid {
-    let mut grid = Grid::with_released_heading(&["segment", "title"]);
+    let mut grid = Grid::new(&["segment", "title"]);
     for segment in segments {
         grid.row([segment.name.clone(), called(&segment.display)]);
     }

@@ -91,7 +91,7 @@ pub(crate) async fn run(
     let mut heading = vec!["segment", "title"];
     heading.extend(args.sizes.then_some("people"));
     heading.extend(["expression", "owner"]);
-    let mut grid = Grid::with_released_heading(&heading);
+    let mut grid = Grid::new(&heading);
     for segment in &answer.segments {
         let mut row = vec![segment.name.clone(), called(&segment.display).to_owned()];
         row.extend(segment.size.as_ref().map(|size| match size {

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use clap::{Arg, ArgMatches, Command, parser::ValueSource};
-
 use super::memory::Pools;
 use crate::args::{parse_duration, parse_size};
 
@@ -11,8 +9,11 @@ use crate::args::{parse_duration, parse_size};
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "SQL")]
 pub(super) struct SqlLimitArgs {
-    #[command(flatten)]
-    sql_memory: SqlMemoryArg,
+    /// Memory limit for all SQL queries combined; a query that needs more spills to disk or is
+    /// rejected [default: a quarter of the memory budget, and at most 4GiB without --memory or a
+    /// cgroup limit]
+    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    sql_memory: Option<u64>,
     /// Disk space limit for the spill files of all SQL queries combined, in the data directory
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "16GiB")]
     sql_spill: u64,
@@ -46,7 +47,7 @@ impl SqlLimitArgs {
     }
 
     fn memory(&self, pools: &Pools) -> usize {
-        let Some(bytes) = self.sql_memory.0 else {
+        let Some(bytes) = self.sql_memory else {
             return pools.sql;
         };
         let bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
@@ -57,45 +58,5 @@ impl SqlLimitArgs {
             );
         }
         bytes
-    }
-}
-
-/// `--sql-memory`, if it was given. Its released default stays in the help, so an `Option` field
-/// could not distinguish the default from a given value.
-#[derive(Debug, Clone, Copy)]
-struct SqlMemoryArg(Option<u64>);
-
-impl SqlMemoryArg {
-    const NAME: &str = "sql-memory";
-}
-
-impl clap::Args for SqlMemoryArg {
-    fn augment_args(command: Command) -> Command {
-        let help = "Memory limit for all SQL queries combined; a query that needs more spills to \
-                    disk or is rejected. Unless set, it is a quarter of the memory budget, and at \
-                    most the default if there is no --memory or cgroup limit";
-        let arg = Arg::new(Self::NAME).long(Self::NAME).value_name("SIZE");
-        command.arg(
-            arg.value_parser(parse_size)
-                .default_value("4GiB")
-                .help(help),
-        )
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
-    }
-}
-
-impl clap::FromArgMatches for SqlMemoryArg {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let is_given = matches.value_source(Self::NAME) != Some(ValueSource::DefaultValue);
-        let bytes = matches.get_one::<u64>(Self::NAME).copied();
-        Ok(Self(bytes.filter(|_| is_given)))
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        self.0 = Self::from_arg_matches(matches)?.0.or(self.0);
-        Ok(())
     }
 }

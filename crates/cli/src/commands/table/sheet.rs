@@ -42,7 +42,7 @@ pub(super) fn columns(table: &TableAnswer, last: Option<&LoadAnswer>) -> Grid {
             .for_each(|(name, kind, meaning)| grid.row([name, kind, meaning]));
         return grid;
     };
-    let mut grid = Grid::with_released_heading(&heading);
+    let mut grid = Grid::new(&heading);
     for (name, kind, meaning) in identifiers.chain(stored) {
         let [nulls, different, least, greatest, frequent, refused] = held(last, &name);
         grid.row([

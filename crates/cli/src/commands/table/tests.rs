@@ -160,7 +160,7 @@ async fn a_table_reads_as_lines_of_cells() {
     let server = server(&[quality()]).await;
     let (code, data, rest) = server.tagma(&["table", "show", "orders"]).await;
     let expected = "\
-column\ttype\tmeaning\tnulls\tdifferent\tleast\tgreatest\tfrequent\trefused
+column\ttype\tmeaning\tnulls\tdifferent\tmin\tmax\tfrequent\trefused
 mobile\ttext\tidentifier phone\t0.1%\t~2,500\t\t\t\t0
 order_id\ttext\tkey\t-\t-\t-\t-\t-\t-
 amount\tdecimal(12,2)\t\t0.0%\t3\t0.50\t9.00\t0.50 (1,001)\t2

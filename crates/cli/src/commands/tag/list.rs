@@ -81,7 +81,7 @@ fn has_all(tag: &Tag, words: &[String]) -> bool {
 }
 
 fn grid(tags: &[Tag]) -> Grid {
-    let mut grid = Grid::with_released_heading(&[
+    let mut grid = Grid::new(&[
         "tag", "title", "kind", "category", "people", "coverage", "last run", "next run", "state",
     ]);
     for tag in tags {

@@ -11,7 +11,7 @@ const HEADING: [&str; 9] = [
 
 /// A row per version.
 pub(super) fn grid(versions: &[Version]) -> Grid {
-    let mut grid = Grid::with_released_heading(&HEADING);
+    let mut grid = Grid::new(&HEADING);
     for version in versions {
         let number = match (version.rolled_back_to, version.reused_from) {
             (0, 0) => version.version.to_string(),

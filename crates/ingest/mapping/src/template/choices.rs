@@ -6,7 +6,6 @@ use tagma_core::{
     ErrorKind, Message,
     business_event::EventKind,
     catalog::Catalog,
-    document::declared_tables,
     error::{ServiceError, ServiceResult as Result},
     message,
     schema::{Name, TableSchema},
@@ -44,56 +43,23 @@ pub(super) const MEMBER_COLUMNS: [&str; 10] = [
 #[derive(Debug, Default)]
 pub struct Choices {
     targets: BTreeMap<String, String>,
-    /// One for each choice that has no effect.
-    pub(super) notes: Vec<Message>,
 }
 
 impl Choices {
-    /// Reads the choices. A key can also name a table, column or event of the template's sample
-    /// project, whose YAML files are `sample`, as in version 0.4.
+    /// Reads the choices.
     ///
     /// # Errors
     /// Invalid for an unknown key.
-    pub fn new(given: &BTreeMap<String, String>, sample: &[&str]) -> Result<Self> {
-        let tables = Vec::from_iter(sample.iter().flat_map(|text| declared_tables(text)));
-        let mut choices = Self::default();
-        for (key, target) in given {
-            let (table, column) = key.split_once('.').unwrap_or((key, ""));
-            let name = table.split(':').next().unwrap_or(table);
-            let declared = tables.iter().find(|one| one.name.as_str() == name);
-            let is_released =
-                declared.is_some_and(|one| column.is_empty() || one.column(column).is_some());
-            let concept = match table {
-                "crm_members" => "members",
-                "orders" | "store_sales" | "visits" => "purchase",
-                // An online shop's orders were the purchase if there were no others.
-                "online_events" if given.get("store_sales").is_some_and(String::is_empty) => {
-                    "purchase"
-                }
-                "appointments" => "booking",
-                other => other,
-            };
-            if let Some(current) = current_key(concept, column) {
-                let known = choices.targets.entry(current).or_default();
-                if known.is_empty() {
-                    known.clone_from(target);
-                }
-            } else if is_released {
-                choices.notes.push(message!(
-                    "mapping_obsolete_key",
-                    "the choice for `{key}` no longer has an effect, because templates read only \
-                     business events and concept tags: define an event or tag for it instead",
-                    key
-                ));
-            } else {
-                return Err(invalid(message!(
-                    "mapping_unknown_key",
-                    "the template reads no table, column or event `{key}`",
-                    key
-                )));
-            }
+    pub fn new(given: &BTreeMap<String, String>) -> Result<Self> {
+        if let Some(key) = given.keys().find(|key| !is_known_key(key)) {
+            return Err(invalid(message!(
+                "mapping_unknown_key",
+                "the template reads no table, column or event `{key}`",
+                key
+            )));
         }
-        Ok(choices)
+        let targets = given.clone();
+        Ok(Self { targets })
     }
 
     /// The tables that are chosen for kinds of event that the catalog lacks. The caller should
@@ -146,31 +112,16 @@ impl Choices {
     }
 }
 
-/// The key of a concept's table or column, which may have the name that it had in version 0.4.
-fn current_key(concept: &str, column: &str) -> Option<String> {
-    let column = match (concept, column) {
-        ("members", "store" | "store_id") => "home_store",
-        (_, "store_id") => "store",
-        (_, "project" | "package") => "product",
-        (_, "marketing_consent") => "consent",
-        (_, "stored_value") => "balance",
-        (_, "sessions_left") => "remaining_sessions",
-        (_, "manager") => "consultant",
-        (_, "level") => "member_level",
-        (_, "register_date") => "joined_on",
-        _ => column,
-    };
-    let columns: &[&str] = match concept {
+/// Whether `key` names a concept's table or column.
+fn is_known_key(key: &str) -> bool {
+    let parts = key.split_once('.');
+    let columns: &[&str] = match parts.map_or(key, |(concept, _)| concept) {
         "members" => &MEMBER_COLUMNS,
         "purchase" | "consumption" => &EVENT_COLUMNS,
         "visit" | "booking" => &[],
-        _ => return None,
+        _ => return false,
     };
-    if column.is_empty() {
-        return Some(concept.to_owned());
-    }
-    let is_known = columns.contains(&column);
-    is_known.then(|| format!("{concept}.{column}"))
+    parts.is_none_or(|(_, column)| columns.contains(&column))
 }
 
 pub(super) fn field(key: &str, candidates: &[&Name], target: Option<&Name>) -> MappedField {

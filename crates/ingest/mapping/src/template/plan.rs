@@ -57,9 +57,7 @@ pub fn plan(catalog: &Catalog, request: TemplateRequest<'_>) -> Result<MappedPro
     for part in Part::all(request.template)? {
         planner.add_part(&part);
     }
-    let mut project = planner.project;
-    project.notes.extend(request.choices.notes.iter().cloned());
-    Ok(project)
+    Ok(planner.project)
 }
 
 /// The definitions of `catalog` that these YAML files would replace, or whose concept they would

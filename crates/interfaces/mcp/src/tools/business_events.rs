@@ -1,7 +1,6 @@
 //! Business events and their metrics, as `describe_tables` returns them.
 
 use serde_json::{Value, json};
-use tagma_core::ErrorKind;
 use tagma_proto::pb::catalog::v1::{
     BusinessEvent, BusinessMetric, ListBusinessEventsRequest, ListBusinessEventsResponse,
 };
@@ -9,12 +8,9 @@ use tagma_proto::pb::catalog::v1::{
 use super::tables::described_column;
 use crate::call::{Result, ToolCall};
 
-/// The events and metrics that the caller can see. An older coordinator has none.
+/// The events and metrics that the caller can see.
 pub(crate) async fn list_events(call: &ToolCall<'_>) -> Result<ListBusinessEventsResponse> {
-    match call.rpc(ListBusinessEventsRequest::default()).await {
-        Err(error) if error.kind == ErrorKind::Incompatible => Ok(Default::default()),
-        listed => listed,
-    }
+    call.rpc(ListBusinessEventsRequest::default()).await
 }
 
 /// An event with the names of its columns and metrics or, if `is_detailed`, their descriptions.

@@ -16,7 +16,7 @@ use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
 use super::gather::{ChildRows, PartRef};
 use super::ordered::is_sorted;
-use super::plan::{PlannedQuery, physical_for, uncorrected};
+use super::plan::{PlannedQuery, physical_for};
 use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::scalars::{answered, subqueries};
@@ -24,9 +24,7 @@ use super::shared_groups::{GroupStore, GroupsKey, SharedAggregate};
 use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
 use crate::lowering::Consumer;
 use crate::runtime::{BrokenOff, on_deep_stack};
-use crate::session::{
-    Question, SessionSpec, ShardAt, SqlRuntime, Stop, build_session, running_session,
-};
+use crate::session::{Question, SessionSpec, ShardAt, SqlRuntime, Stop, running_session};
 
 /// Rows of a part over one shard.
 pub type PartRows = BoxStream<'static, Result<RecordBatch, Error>>;
@@ -143,30 +141,17 @@ async fn planned_part(
     session: &SessionSpec,
     stop: &Stop,
 ) -> Result<FoundPart, Error> {
-    let SessionPlan {
-        mut context,
-        is_cached,
-        query,
-    } = plan_in_session(runtime, question, session, stop).await?;
-    let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
-    let groups = query.as_ref().map_or(Ok(None), SharedAggregate::of);
-    let groups = groups.map_err(Error::planning)?;
-    let mut found = query.and_then(|own| find_in_query(own, part).map_err(Error::planning));
-    let is_missing = !matches!(found, Ok(Some(_)));
-    if is_missing && is_cached {
-        context = build_session(runtime, session, stop).map_err(Error::planning)?;
-    }
-    if is_missing
-        && let Some(plan) = uncorrected(&context, question).await
-        && let Ok(Some(earlier)) = find(plan, part)
-    {
-        found = Ok(Some(earlier));
-    }
+    let SessionPlan { context, query, .. } =
+        plan_in_session(runtime, question, session, stop).await?;
+    let query = query?;
+    let has_order = is_sorted(&query.plan);
+    let groups = SharedAggregate::of(&query).map_err(Error::planning)?;
+    let found = find_in_query(query, part).map_err(Error::planning)?;
     Ok(FoundPart {
         context,
-        plan: found?.ok_or(Error::OtherVersion)?.plan,
+        plan: found.ok_or(Error::OtherVersion)?.plan,
         has_order,
-        groups: groups.filter(|_| !is_missing),
+        groups,
     })
 }
 

@@ -5,12 +5,9 @@ use std::sync::Arc;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result as DataFusionResult};
-use datafusion::execution::SessionStateBuilder;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
-use datafusion::optimizer::Optimizer;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
-use datafusion::sql::parser::Statement;
 
 use super::columns::columns_of;
 use super::combined::combined_subqueries;
@@ -96,21 +93,6 @@ fn as_postgres(
     }
     let rewrite = |node| compare_by_length(&node, context).map(Transformed::yes);
     Ok(plan.transform_up_with_subqueries(rewrite)?.data)
-}
-
-/// The plan without Tagma's corrections of DataFusion, as a coordinator of version 0.3.0 makes it.
-/// A part of it runs only if it has the checksum that the coordinator sent.
-pub(super) async fn uncorrected(
-    context: &SessionContext,
-    question: &Question,
-) -> Option<LogicalPlan> {
-    let read = read_ad_hoc_query(&question.sql, &|| table_columns(question)).ok()?;
-    let state = SessionStateBuilder::new_from_existing(context.state());
-    let state = state.with_optimizer_rules(Optimizer::new().rules).build();
-    let statement = Statement::Statement(Box::new(sqlparser::ast::Statement::Query(read.query)));
-    let written = state.statement_to_plan(statement).await.ok()?;
-    let context = SessionContext::new_with_state(state);
-    optimise(&context, written, question.tag.is_some()).ok()
 }
 
 fn optimise(
