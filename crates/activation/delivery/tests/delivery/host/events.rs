@@ -36,7 +36,8 @@ impl Event {
         } else if let Some((column, text)) = condition.split_once(" = ") {
             self.column(column).to_text() == text.trim_matches('\'')
         } else if let Some((column, limit)) = condition.split_once(" > ") {
-            matches!(self.column(column), Value::Int(value) if value > limit.parse().unwrap())
+            let limit: i128 = limit.parse().unwrap();
+            matches!(self.column(column), Value::Int(value) if value > limit)
         } else {
             condition.eq_ignore_ascii_case("true") || self.column(condition) == Value::Bool(true)
         }
