@@ -108,11 +108,26 @@ impl Shop {
         Ok(())
     }
 
-    /// Leaves the load of these `orders` as if it was killed between its rows and its deletions.
-    fn interrupt(&self, csv: &str) -> Result<()> {
-        // An undone load reveals the digests by which the command recognizes the file.
-        self.load("orders", csv, &["--append"])?;
-        self.undo_last_load()?;
+    /// Leaves an export of `orders` as if it was killed after the rows of its first part. Returns
+    /// the files of its parts.
+    fn interrupt(&self, parts: &[&str], is_closed: bool) -> Result<Vec<String>> {
+        // An undone load reveals the digests by which the command recognizes the files.
+        let files = parts
+            .iter()
+            .enumerate()
+            .map(|(number, csv)| self.write(&format!("part-{number}.csv"), csv));
+        let files: Vec<String> = files.collect::<Result<_>>()?;
+        let mut command = vec!["load", "--table=orders", "--allow-deletions"];
+        command.extend(files.iter().map(String::as_str));
+        self.0.client().ask(&command)?;
+        let listed = self.0.client().ask(&["load", "list"])?;
+        for position in 0..parts.len() {
+            self.0.client().ask(&[
+                "load",
+                "undo",
+                &listed["loads"][position]["id"].to_string().replace('"', ""),
+            ])?;
+        }
         let row = |line: &str| {
             let cells = ORDERS_HEADER.trim().split(',').zip(line.split(','));
             let values = cells.map(|(name, text)| {
@@ -126,8 +141,16 @@ impl Shop {
         };
         tokio::runtime::Runtime::new()?.block_on(async {
             let mut ingest = IngestServiceClient::new(connect(self.0.client().endpoint())?);
-            let listed = ingest.list_loads(pb::ListLoadsRequest::default()).await?;
-            let undone = listed.into_inner().loads.remove(0);
+            let request = pb::ListLoadsRequest {
+                table: "orders".to_owned(),
+                ..pb::ListLoadsRequest::default()
+            };
+            let undone = ingest
+                .list_loads(request)
+                .await?
+                .into_inner()
+                .loads
+                .remove(parts.len() - 1);
             let open = pb::OpenLoadRequest {
                 table: undone.table,
                 mapping: undone.mapping,
@@ -135,7 +158,8 @@ impl Shop {
                 file: undone.file,
                 file_bytes: undone.file_bytes,
                 has_valid_row_keys: true,
-                covers: false,
+                covers: true,
+                export_digest: undone.export_digest,
             };
             let opened = ingest.open_load(open).await?.into_inner();
             let load = opened.load.context("no load")?;
@@ -145,11 +169,20 @@ impl Shop {
                 sequence: 1,
                 table: "orders".to_owned(),
                 first_row: 1,
-                rows: csv.lines().skip(1).map(row).collect(),
+                rows: parts[0].lines().skip(1).map(row).collect(),
                 ..pb::WriteRequest::default()
             };
             ingest.write(write).await?;
-            Ok(())
+            if is_closed {
+                let close = pb::CloseLoadRequest {
+                    producer: load.producer,
+                    epoch: load.epoch,
+                    sequences: 1,
+                    ..pb::CloseLoadRequest::default()
+                };
+                ingest.close_load(close).await?;
+            }
+            Ok(files)
         })
     }
 
@@ -437,7 +470,7 @@ fn an_interrupted_range_resumes_with_its_deletions() -> Result<()> {
     shop.load("orders", &orders(1..=3), &[])?;
     // Beside its own rows, the file would shorten its last day, and be held.
     let second = orders([1, 2, 4]);
-    shop.interrupt(&second)?;
+    shop.interrupt(&[&second], false)?;
     assert_eq!(shop.load("orders", &second, &[])?["rows"], 3);
     assert_eq!(ids()?, [1, 2, 4]);
     shop.undo_last_load()?;
@@ -445,7 +478,7 @@ fn an_interrupted_range_resumes_with_its_deletions() -> Result<()> {
 
     // After another export, resuming would delete order 6 and not restore order 5.
     let third = orders([1, 2, 5]);
-    shop.interrupt(&third)?;
+    shop.interrupt(&[&third], false)?;
     shop.load("orders", &orders([1, 2, 6]), &["--allow-deletions"])?;
     let failure = shop
         .load("orders", &third, &["--allow-deletions"])
@@ -455,5 +488,28 @@ fn an_interrupted_range_resumes_with_its_deletions() -> Result<()> {
         "{failure:#}"
     );
     assert_eq!(ids()?, [1, 2, 6]);
+    Ok(())
+}
+
+#[test]
+fn an_interrupted_export_is_completed_only_with_all_of_its_files() -> Result<()> {
+    for is_closed in [false, true] {
+        let shop = Shop::start()?;
+        let ids = || shop.numbers("id", "orders");
+        shop.load("orders", &orders(1..=5), &[])?;
+        let parts = shop.interrupt(&[&orders([1, 2]), &orders([3, 4])], is_closed)?;
+        let broken = shop.write("broken.csv", "who,what\nann,1\n")?;
+
+        let load = |rest: &[&str]| {
+            let command = [&["load", "--table=orders", &parts[0]], rest].concat();
+            shop.0.client().ask(&command)
+        };
+        for rest in [&[][..], &[&broken, "--allow-deletions"]] {
+            assert!(load(rest).is_err());
+            assert_eq!(ids()?, [1, 2, 3, 4, 5]);
+        }
+        assert_eq!(load(&[&parts[1]])?["range"]["deleted"], 1);
+        assert_eq!(ids()?, [1, 2, 3, 4]);
+    }
     Ok(())
 }

@@ -80,6 +80,7 @@ impl Ingest {
         let opened = self.service.open_load(open).await.map_err(status)?;
         let note = service::LoadNote {
             awaits_cover: request.covers && !opened.state.finished,
+            export_digest: request.export_digest,
             ..service::LoadNote::default()
         };
         let loads = [opened.state.producer];
@@ -136,7 +137,7 @@ impl Ingest {
         let note = service::LoadNote {
             modified_us: request.modified_unix_us,
             confirms_deletions: request.confirms_deletions,
-            awaits_cover: false,
+            ..service::LoadNote::default()
         };
         let loads = [producer];
         let noting = service.note_loads(&closed.table, &loads, note);
@@ -365,6 +366,7 @@ impl IngestService for Ingest {
             let note = page.notes.get(&one.producer);
             one.modified_unix_us = note.and_then(|note| note.modified_us);
             one.awaits_cover = note.is_some_and(|note| note.awaits_cover);
+            one.export_digest = note.map_or(0, |note| note.export_digest);
         }
         Ok(Response::new(ListLoadsResponse {
             loads,
@@ -423,6 +425,7 @@ fn load(load: service::Load) -> Load {
         guests: load.guests,
         modified_unix_us: None,
         awaits_cover: false,
+        export_digest: 0,
     }
 }
 

@@ -25,6 +25,7 @@ pub(super) async fn compare_files(
         rejected: first.rejected,
         is_older: first.is_older,
         is_newer: first.is_newer,
+        awaits_cover: first.awaits_cover,
         kept: first.kept_loads.iter().copied().map(ProducerId).collect(),
     };
     let table = parse_name(&first.table)?;

@@ -20,6 +20,8 @@ pub(super) const NOTES_PREFIX: &str = "load-notes/";
 
 /// The maximum number of loads in a record. The oldest are dropped.
 const NOTES_MAX: usize = 100;
+/// The loads that await their cover stay beyond that, up to the parts of the largest export.
+const AWAITING_NOTES_MAX: usize = 1_000;
 
 /// What is known about a load apart from its rows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +33,9 @@ pub(crate) struct LoadNote {
     /// Whether it is to replace a part of its table, and has not done so yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) awaits_cover: bool,
+    /// Identifies the files of its export, which was not held. 0: unknown.
+    #[serde(default)]
+    pub(crate) export_digest: u64,
 }
 
 /// A lock that lets the leader change only one record of load notes at a time.
@@ -63,6 +68,9 @@ impl IngestService {
             own.modified_us = own.modified_us.or(note.modified_us);
             own.confirms_deletions |= note.confirms_deletions;
             own.awaits_cover |= note.awaits_cover;
+            if note.awaits_cover {
+                own.export_digest = note.export_digest;
+            }
         };
         self.change_notes(table, loads, &add).await
     }
@@ -87,7 +95,13 @@ impl IngestService {
         for load in loads {
             change(notes.entry(load.0).or_default());
         }
-        while notes.len() > NOTES_MAX {
+        let mut settled = notes.values().filter(|note| !note.awaits_cover).count();
+        notes.retain(|_, note| {
+            let is_dropped = !note.awaits_cover && settled > NOTES_MAX;
+            settled -= usize::from(is_dropped);
+            !is_dropped
+        });
+        while notes.len() > NOTES_MAX + AWAITING_NOTES_MAX {
             notes.pop_first();
         }
         let body = serde_json::to_string(&notes);

@@ -122,7 +122,7 @@ impl Run<'_> {
         let mut repeats = BTreeMap::new();
         for (file, plan) in planned {
             if checks.finds_repeats(table) && !accepted.is_empty() {
-                self.send(&std::mem::take(&mut accepted), target, false)
+                self.send(&std::mem::take(&mut accepted), target, None)
                     .await?;
             }
             match self.inspect_rows(&mut checks, file, plan, table).await {
@@ -150,7 +150,7 @@ impl Run<'_> {
         if is_compared(self.options, table) && !accepted.is_empty() {
             self.send_exports(&accepted, target).await?;
         } else if !accepted.is_empty() {
-            self.send(&accepted, target, false).await?;
+            self.send(&accepted, target, None).await?;
         }
         for load in &mut self.done.loads {
             let report = repeats.remove(&load.file).unwrap_or_default();
@@ -188,12 +188,12 @@ impl Run<'_> {
         Ok((mappings, earlier))
     }
 
-    /// With `covers`, the files are one export, which will replace a part of the table.
+    /// With an `export_digest`, the files are of an export that will replace a part of the table.
     pub(super) async fn send(
         &mut self,
         planned: &[(&Scanned, FilePlan)],
         target: &Target,
-        covers: bool,
+        export_digest: Option<u64>,
     ) -> Result<(), Failure> {
         let (mappings, earlier) = self.identify(planned, target).await?;
         self.session.progress.expect(
@@ -215,7 +215,7 @@ impl Run<'_> {
                     scan: &next.scan,
                     earlier: &earlier,
                     mapping: mappings[position].clone(),
-                    covers,
+                    export_digest,
                     reading: next.reading,
                     turn: turns.of(position, opens_after),
                 };

@@ -48,8 +48,8 @@ pub(crate) struct OneFile<'a> {
     pub(super) earlier: &'a EarlierLoads,
     /// With its content, this identifies the load.
     pub(super) mapping: String,
-    /// Whether it will replace a part of the table.
-    pub(super) covers: bool,
+    /// Identifies the files of its export, if that will replace a part of the table.
+    pub(super) export_digest: Option<u64>,
     /// How long the first pass took.
     pub(crate) reading: Duration,
     /// When it may do what.
@@ -122,7 +122,7 @@ impl OneFile<'_> {
             plan,
             profiled: own_columns.as_ref().unwrap_or(plan),
 
-            confirms_deletions: self.options.allow_deletions && self.covers,
+            confirms_deletions: self.options.allow_deletions && self.export_digest.is_some(),
             table,
             clears: self.options.null_clears.then(|| Clears::of(plan, table)),
             is_profiled: mode != LoadMode::Delete,
@@ -162,7 +162,8 @@ impl OneFile<'_> {
             file: self.scan.file.display().to_string(),
             file_bytes: self.scan.bytes,
             has_valid_row_keys: true,
-            covers: self.covers,
+            covers: self.export_digest.is_some(),
+            export_digest: self.export_digest.unwrap_or(0),
         };
         let opened = self.session.connection.open_load(request).await?.load;
         let load =

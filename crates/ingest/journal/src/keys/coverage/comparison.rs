@@ -46,6 +46,8 @@ pub struct ExportFacts {
     pub is_older: bool,
     /// Whether a name shows that the table has only older ones.
     pub is_newer: bool,
+    /// Whether an interrupted command has already decided that they replace rows.
+    pub awaits_cover: bool,
     /// The loads of other parts of the same export. Their rows stay.
     pub kept: Vec<ProducerId>,
 }
@@ -388,7 +390,8 @@ impl FileComparison {
             // A file that repeats few stored lines may have only the changed ones.
             change.may_continue_parents = change.deleted() > 0 && !repeats_most;
             let has_orders = self.follows_parents || (self.table.parent.is_none() && repeats_most);
-            return has_orders && change.total() > 0 && !self.has_deletions;
+            let is_whole = has_orders && change.total() > 0 && !self.has_deletions;
+            return is_whole || self.facts.awaits_cover;
         }
         // Rows with dates of their own, such as payments, can be exported by those dates.
         let mut types = self.table.source_columns().map(|column| column.column_type);

@@ -3,6 +3,7 @@
 use tagma_client::Failure;
 use tagma_core::{ErrorKind, message, schema::TableSchema};
 use tagma_proto::pb::ingest::v1::{CompareFilesRequest, CoverLoadsRequest, RangeChange};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
     exports::{COMPARED_ROWS_MAX, FileKeys, RowHashes},
@@ -52,11 +53,19 @@ pub(in crate::send) struct ExportPlan<'s> {
     pending: Vec<u64>,
     /// The other loads of its files, whose rows stay.
     kept: Vec<u64>,
+    /// Identifies the new and the pending files together.
+    digest: u64,
     /// Whether it replaces a part of the table.
     pub(in crate::send) covers: bool,
     /// What it changes, or why it is held; `None` if it only adds rows.
     pub(in crate::send) change: Option<RangeChange>,
     unparsed: u64,
+}
+
+impl ExportPlan<'_> {
+    fn deletions(&self) -> u64 {
+        self.change.as_ref().map_or(0, |change| change.deleted)
+    }
 }
 
 impl Run<'_> {
@@ -67,7 +76,7 @@ impl Run<'_> {
         target: &Target,
     ) -> Result<(), Failure> {
         let Some(mut exports) = self.exports(planned, &target.table).await? else {
-            return self.send(planned, target, false).await;
+            return self.send(planned, target, None).await;
         };
         while let Some(mut export) = self.plan_export(&mut exports).await? {
             if let Some(change) = export.change.take_if(|change| !change.held.is_empty()) {
@@ -75,15 +84,9 @@ impl Run<'_> {
                 break;
             }
             // A file that has failed may be a part of this export, and have the rows that it lacks.
-            let deletes = export
-                .change
-                .as_ref()
-                .is_some_and(|change| change.deleted > 0);
-            if let Some((file, _)) = export
-                .new
-                .first()
-                .filter(|_| deletes && !self.done.failed.is_empty())
-            {
+            let first = export.new.first().or(export.loaded.first());
+            let is_unsafe = export.deletions() > 0 && !self.done.failed.is_empty();
+            if let Some((file, _)) = first.filter(|_| is_unsafe) {
                 let message = message!(
                     "range_beside_failed_file",
                     "`{file}` was not loaded: it would delete rows, which a file that has failed \
@@ -113,13 +116,15 @@ impl Run<'_> {
                 self.skip_loaded(&history, std::slice::from_ref(*file));
             }
         } else if !export.loaded.is_empty() {
-            self.send(&export.loaded, target, false).await?;
+            self.send(&export.loaded, target, None).await?;
         }
         let reported = self.done.loads.len();
         let failed = self.done.failed.len();
         let covers = export.covers;
+        let deletions = export.deletions();
         if !export.new.is_empty() {
-            self.send(&export.new, target, covers).await?;
+            self.send(&export.new, target, covers.then_some(export.digest))
+                .await?;
         }
         // Without one of its files, an export would delete that file's rows.
         if self.done.failed.len() > failed {
@@ -140,7 +145,7 @@ impl Run<'_> {
                 table: table.name.to_string(),
                 loads,
                 allow_deletions: self.options.allow_deletions,
-                expected_deletions: change.as_ref().map_or(0, |change| change.deleted),
+                expected_deletions: deletions,
                 kept_loads: export.kept,
                 only_adds: self.options.rejects_deletions,
             };
@@ -225,7 +230,8 @@ impl Run<'_> {
         for planned in exports.unread.by_ref() {
             let (file, plan) = planned;
             let keys = FileKeys::new(table, zone, &exports.columns, exports.is_one_file);
-            let is_loaded = history.completed(&file.scan).is_some();
+            let load = history.completed(&file.scan);
+            let is_loaded = load.is_some_and(|load| !load.awaits_cover);
             let read = if is_loaded
                 && (exports.is_one_file || !(replaces_part(table) || table.parent.is_some()))
             {
@@ -296,39 +302,41 @@ impl Run<'_> {
             unparsed: new.iter().map(|part| part.unparsed).sum(),
             ..ExportPlan::default()
         };
-        let finished = loaded
-            .iter()
-            .filter_map(|part| Some((part, load_of(part)?)));
-        let (pending, complete): (Vec<_>, Vec<_>) = finished.partition(|(_, load)| {
-            load.awaits_cover && (new.is_empty() || history.is_unfinished_since(load))
-        });
-        let covering = new.iter().chain(pending.iter().map(|(part, _)| *part));
-        let covering = Vec::from_iter(covering.flat_map(|part| &part.keys.rows));
-        let shares_a_part = |own: &RowHashes| covering.iter().any(|rows| rows.shares_a_part(own));
-        let kept = complete
-            .iter()
-            .filter(|(part, _)| part.keys.rows.as_ref().is_some_and(shares_a_part));
-        export.kept.extend(kept.map(|(_, load)| load.producer));
+        let is_pending = |part: &Part<'_, '_>| {
+            load_of(part).is_some_and(|load| {
+                load.awaits_cover && (new.is_empty() || history.is_unfinished_since(load))
+            })
+        };
+        let (mut covering, complete): (Vec<_>, Vec<_>) = loaded.into_iter().partition(is_pending);
+        let producer_of = |part: &Part<'_, '_>| Some(load_of(part)?.producer);
         export
             .pending
-            .extend(pending.iter().map(|(_, load)| load.producer));
-        export.covers = !export.pending.is_empty();
-        if !new.is_empty() {
-            self.compare_export(&mut export, new, table, &history)
+            .extend(covering.iter().filter_map(producer_of));
+        covering.extend(new);
+        let rows = Vec::from_iter(covering.iter().flat_map(|part| &part.keys.rows));
+        let shares_a_part = |own: &RowHashes| rows.iter().any(|rows| rows.shares_a_part(own));
+        let kept = complete
+            .iter()
+            .filter(|part| part.keys.rows.as_ref().is_some_and(shares_a_part));
+        export.kept.extend(kept.filter_map(producer_of));
+        if !covering.is_empty() {
+            self.compare_export(&mut export, covering, table, &history)
                 .await?;
         }
         Ok(Some(export))
     }
 
-    /// Sets `covers` and `change` of an export whose `new` files are not loaded yet.
+    /// Sets `covers` and `change` of an export. Its `parts` are the new and the pending ones.
     async fn compare_export(
         &self,
         export: &mut ExportPlan<'_>,
-        new: Vec<Part<'_, '_>>,
+        parts: Vec<Part<'_, '_>>,
         table: &TableSchema,
         history: &TableHistory,
     ) -> Result<(), Failure> {
-        let files = Vec::from_iter(new.iter().map(|part| part.planned.0));
+        let files = Vec::from_iter(parts.iter().map(|part| part.planned.0));
+        let resumed = files.iter().find_map(|file| history.resumed(&file.scan));
+        export.covers = !export.pending.is_empty() || resumed.is_some_and(|load| load.awaits_cover);
         let mut messages = vec![CompareFilesRequest {
             table: table.name.to_string(),
             rejected: export.unparsed,
@@ -337,10 +345,11 @@ impl Run<'_> {
                 .iter()
                 .all(|file| is_named_newer(history, std::slice::from_ref(*file))),
             only_adds: self.options.rejects_deletions,
-            kept_loads: [export.kept.as_slice(), &export.pending].concat(),
+            kept_loads: export.kept.clone(),
+            awaits_cover: export.covers,
             ..CompareFilesRequest::default()
         }];
-        for (file, part) in (0..).zip(new) {
+        for (file, part) in (0..).zip(parts) {
             messages.extend(
                 part.keys
                     .batches
@@ -369,12 +378,19 @@ impl Run<'_> {
             );
             return Err(Failure::local(ErrorKind::Conflict, message));
         }
-        // An interrupted file was accepted when it began, and its own rows would now mislead.
-        let resumed = files.iter().find_map(|file| history.resumed(&file.scan));
-        let is_accepted = self.options.allow_deletions || (resumed.is_some() && files.len() == 1);
-        export.covers |= resumed.map_or(compared.covers, |load| {
-            load.awaits_cover || replaces_part(table)
-        });
+        // The rows of an interrupted export would now mislead the rules for holds. It stays
+        // accepted if it has exactly the files with which it began.
+        let identities = files
+            .iter()
+            .map(|file| format!("{} {}", file.scan.content, file.scan.partition));
+        export.digest = identities.fold(0, |sum, one| sum.wrapping_add(xxh3_64(one.as_bytes())));
+        let finished = files
+            .iter()
+            .filter_map(|file| history.completed(&file.scan));
+        let mut started = finished.chain(resumed);
+        let is_accepted =
+            self.options.allow_deletions || started.any(|load| load.export_digest == export.digest);
+        export.covers |= resumed.map_or(compared.covers, |_| replaces_part(table));
         let is_denied = self.options.rejects_deletions && change.deleted > 0;
         if is_accepted && !is_denied {
             change.held.clear();
