@@ -59,23 +59,32 @@ fn an_order_in_two_sources_counts_once_for_its_known_customer() -> Result<()> {
 #[test]
 fn a_source_with_a_copy_of_every_order_adds_nothing() -> Result<()> {
     let status = "status: {value: state, counted: [paid], pending: [open]}";
-    let sources = event(&[&format!("web, {status}"), "till"]);
+    let refunds = "refunds: {where: paid < 0}";
+    let sources = event(&[
+        &format!("web, {status}, {refunds}"),
+        &format!("till, {refunds}"),
+    ]);
     let shop = Shop::start(&[MEMBER, &table("web"), &table("till")])?;
     // More than the leader can list.
     let rows = (0..100_100).map(|order| format!("m{},2025-03-02,W{order},paid,1\n", order % 500));
     let rows = String::from_iter(rows);
-    let web = ",2025-03-01,G1,paid,7\nm2,2025-03-01,C1,open,20\n";
+    // Each source has the return of a sale that only the other has, and both have `R`.
+    let web = ",2025-03-01,G1,paid,7\nm2,2025-03-01,C1,open,20\n\
+               m3,2025-03-01,S1,paid,300\nm3,2025-03-03,S2,paid,-1\nm3,2025-03-03,R,paid,-50\n";
     shop.load("web", &format!("{HEADER}{rows}{web}"))?;
-    let till = "m1,2025-03-01,G1,paid,7\nm2,2025-03-01,C1,paid,20\n";
+    let till = "m1,2025-03-01,G1,paid,7\nm2,2025-03-01,C1,paid,20\n\
+                m3,2025-03-01,S2,paid,500\nm3,2025-03-03,S1,paid,-1\nm3,2025-03-03,R,paid,-50\n";
     shop.load("till", &format!("{HEADER}{rows}{till}"))?;
     shop.apply(&[&sources])?;
     wait_until("the orders are matched", || {
         let totals = shop.totals("sales orders")?;
-        Ok((totals == "100127 100102").then_some(()).ok_or(totals))
+        Ok((totals == "100927 100104").then_some(()).ok_or(totals))
     })?;
-    shop.expect_warnings(&[])?;
+    shop.expect_warnings(&["refunds of `till`", "refunds of `web`"])?;
+    let returned = "SELECT sum(refund) AS n FROM purchase WHERE occurrence = 'R'";
+    assert_eq!(shop.sql(returned)?, "50");
     shop.apply(&[&sources])?;
-    assert_eq!(shop.totals("sales orders")?, "100127 100102");
+    assert_eq!(shop.totals("sales orders")?, "100927 100104");
     Ok(())
 }
 

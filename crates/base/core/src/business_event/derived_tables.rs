@@ -232,7 +232,9 @@ impl<'a> EventPart<'a> {
             let other = self.other().filter(|_| *fact == Fact::Other);
             let (orders, amount_type) = if *fact == Fact::Other {
                 (
-                    other.map(|other| self.presence_plan(other)).transpose()?,
+                    other
+                        .map(|other| self.presence_plan(other, wanted.contains(&Fact::Order)))
+                        .transpose()?,
                     ColumnType::Int,
                 )
             } else {
@@ -271,16 +273,24 @@ impl<'a> EventPart<'a> {
     }
 
     /// The plan of a fact that says only whether the other `source` has an order. Unless the
-    /// definition prefers that source, the order must count there.
-    fn presence_plan(&self, source: &TypedSource) -> Result<LinePlan, BindError> {
+    /// definition prefers that source, the order must count there. A refund line there is a copy
+    /// only of a refund.
+    fn presence_plan(
+        &self,
+        source: &TypedSource,
+        is_for_refunds: bool,
+    ) -> Result<LinePlan, BindError> {
         let values = [ColumnType::Bool, ColumnType::Int].map(|own| or_null(None, own));
         let own = &self.event.sources[self.number];
         let mut filter = source.filter.clone();
         let mut sources = self.event.sources.iter();
         let copied = sources.find(|one| own.preferred_source() == Some(&one.name));
         if let Some(copied) = copied.filter(|_| own.yields_to.is_none()) {
-            let counts = source.counts(copied.counted_classes());
-            filter = Some(Scalar::And(filter.into_iter().chain([counts]).collect()).normalize());
+            let mut conditions = Vec::from_iter(filter);
+            conditions.push(source.counts(copied.counted_classes()));
+            let is_refund = source.refund_condition.as_ref().filter(|_| !is_for_refunds);
+            conditions.extend(is_refund.map(is_not_true));
+            filter = Some(Scalar::And(conditions).normalize());
         }
         self.plan(&source.tables, filter, &values, self.zone_of_filter(source))
     }
