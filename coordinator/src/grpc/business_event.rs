@@ -412,6 +412,7 @@ pub(super) fn question(question: Question) -> pb::ProposalQuestion {
         options: question.options.into_iter().map(option).collect(),
         answer: question.answer,
         open: question.is_open,
+        required: question.is_required,
     }
 }
 

@@ -150,6 +150,7 @@ fn table_sample(sample: pb::TableSample) -> Result<TableSample> {
     }
     Ok(TableSample {
         source: sample.source,
+        directory: sample.directory,
         sheet: sample.sheet,
         row_count: sample.row_count,
         is_complete: sample.complete,

@@ -3,6 +3,7 @@
 mod created_tables;
 mod database;
 mod failures;
+mod layouts;
 mod next_export;
 mod shops;
 mod statuses;

@@ -1,6 +1,9 @@
 // Chinese texts for the message IDs of the model that an import proposes.
 export default {
   import_ask_role: "“{table}”中是什么数据？",
+  import_amounts_not_counted:
+    "“{table}”的金额未计入销售额。如果其他数据表中没有这些销售，请用 tagma event propose {table} 添加",
+  import_ask_customer: "“{table}”的哪一列是客户的编号或账号？",
   import_ask_link: "“{table}”的“{column}”关联哪张表？",
   import_ask_purchase: "购买记录在哪张表中？",
   import_role_customers: "客户，每人一行",

@@ -23,6 +23,7 @@ use crate::{
         header::{NameRules, excludes},
         list_file::text_plan,
         open::OpenFile,
+        partition::part_directory,
         scan::{Scan, ScanRules, ScannedColumn},
         source::{Source, expand, reject_lake_files},
     },
@@ -69,7 +70,8 @@ pub fn sample_files(paths: &[PathBuf]) -> Result<Vec<SampledFile>, Failure> {
     let mut owners = Vec::new();
     let mut samples = Vec::new();
     for path in list_files(paths)? {
-        for sample in sample_file(&path) {
+        for mut sample in sample_file(&path) {
+            sample.directory = part_directory(&path);
             owners.push(path.clone());
             samples.push(sample);
         }
@@ -382,7 +384,12 @@ fn value_bytes(sample: &TableSample) -> usize {
 
 /// An upper bound of the encoded size of a sample without its values.
 fn description_bytes(sample: &TableSample) -> usize {
-    let mut texts = vec![&sample.source, &sample.sheet, &sample.problem];
+    let mut texts = vec![
+        &sample.source,
+        &sample.directory,
+        &sample.sheet,
+        &sample.problem,
+    ];
     texts.extend(&sample.key);
     for column in &sample.columns {
         texts.extend([&column.name, &column.header, &column.r#type]);

@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 use tagma_client::{Failure, thousands};
 use tagma_core::business_event::UNCLASSIFIED;
 use tagma_proto::pb::catalog::v1::{
-    BusinessEvent, BusinessEventPreview, ProposalQuestion, ProposeBusinessEventResponse,
+    BusinessEvent, BusinessEventPreview, ProposalOption, ProposalQuestion,
+    ProposeBusinessEventResponse,
 };
 
 use super::concepts::{concept_json, describe_concepts};
@@ -32,6 +33,7 @@ pub(crate) fn question_json(question: &ProposalQuestion) -> Value {
         "options": options,
         "answer": question.answer,
         "open": question.open,
+        "required": question.required,
     })
 }
 
@@ -150,20 +152,25 @@ pub(crate) fn describe_preview(
     describe_questions(questions, console);
 }
 
+/// The flag that chooses an option, and its description.
+pub(crate) fn answer_line(question: &ProposalQuestion, option: &ProposalOption) -> String {
+    format!(
+        "--answer '{}={}': {}",
+        question.key, option.value, option.text
+    )
+}
+
 /// Prints the open questions to standard error, with the flag for each answer.
 pub(crate) fn describe_questions(questions: &[ProposalQuestion], console: &mut Console) {
-    for question in questions.iter().filter(|question| question.open) {
+    for question in questions.iter().filter(|one| one.open) {
         console.note(&format!("question: {}", question.text));
         for option in &question.options {
-            let mark = if option.value == question.answer {
+            let mark = if option.value == question.answer && !question.required {
                 " (assumed)"
             } else {
                 ""
             };
-            console.note(&format!(
-                "  --answer '{}={}': {}{mark}",
-                question.key, option.value, option.text
-            ));
+            console.note(&format!("  {}{mark}", answer_line(question, option)));
         }
     }
 }

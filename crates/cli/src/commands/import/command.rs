@@ -18,7 +18,7 @@ use super::{
     dry_run::dry_run,
     output::{ImportReport, describe_model},
     purchase::{confirmed_purchase, describe_assumptions, propose_purchase},
-    questions::{ask_open_question, confirm},
+    questions::{ask_open_question, check_decided, confirm},
     rollback::ImportChanges,
     source::ImportSource,
     statuses::{check_sampled_statuses, classify_saved},
@@ -121,6 +121,7 @@ pub(crate) async fn run(
     describe_questions(&model.questions, session.console);
     session.console.warn(model.warnings.clone());
     if model.tables.is_empty() {
+        check_decided(&model.questions)?;
         return Err(Failure::invalid("no source has customers or their rows"));
     }
     let mut report = ImportReport::new(&model, &source.samples);
@@ -133,7 +134,8 @@ pub(crate) async fn run(
         return session.console.json(&report).map(drop);
     }
     warn_of_default_zone(&mut session).await?;
-    let classified = check_sampled_statuses(&session, &source, &model, &answers);
+    let classified = check_decided(&model.questions)
+        .and_then(|()| check_sampled_statuses(&session, &source, &model, &answers));
     if args.dry_run {
         let stop_reason = classified.err().map(|failure| failure.to_string());
         session.console.warn(Vec::from_iter(stop_reason));

@@ -1,15 +1,14 @@
 //! `tagma import --dry-run`: the estimated effect on each table. Nothing is written.
 
 use tagma_client::Failure;
-use tagma_core::{ErrorKind, schema::NextFile};
-use tagma_load::{declared_table, import_options};
+use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::{ImportTable, LoadFigure, ProposeImportResponse};
 
 use super::{
     command::ImportSession,
     output::ImportReport,
     source::ImportSource,
-    tables::{is_new_table, table_name},
+    tables::{file_loads, is_new_table, table_name},
 };
 use crate::commands::load::effect::{PendingLoad, effect_line};
 
@@ -55,36 +54,31 @@ pub(super) async fn dry_run(
     Err(Failure::local(ErrorKind::Conflict, holds.join("\n")))
 }
 
-/// The figures for each sheet name of a table's files. Adds to `holds` why a file would be held.
+/// The figures for each load of a table's files. Adds to `holds` why a file would be held.
 async fn estimate_files(
     session: &mut ImportSession<'_>,
     source: &ImportSource,
     table: &ImportTable,
     holds: &mut Vec<String>,
 ) -> Result<Vec<LoadFigure>, Failure> {
-    let target = table.target.clone().unwrap_or_default();
-    let sheet = |sample: &u32| source.samples[*sample as usize].sheet.as_str();
-    let path = |sample: &u32| source.paths[*sample as usize].clone();
+    let mut loads = file_loads(session, source, table).await?;
+    // Of several complete lists, only the newest remains.
+    if loads.iter().any(|load| load.is_complete) {
+        loads.drain(..loads.len() - 1);
+    }
+    let name = table_name(table);
     let mut figures = Vec::new();
-    for samples in table.samples.chunk_by(|a, b| sheet(a) == sheet(b)) {
-        let mut options = import_options(&target, sheet(&samples[0]))?;
-        options.allow_deletions = session.allows_deletions;
-        let declared = declared_table(session.connection, &options).await?;
-        let is_complete = target.next_file == "complete"
-            || declared.is_some_and(|one| one.next_file == Some(NextFile::Complete));
-        // Of several complete lists, only the newest remains.
-        let superseded = if is_complete { samples.len() - 1 } else { 0 };
-        let files = Vec::from_iter(samples[superseded..].iter().map(path));
+    for load in &loads {
         let pending = PendingLoad {
             connection: session.connection,
-            files: &files,
-            options: &options,
+            files: &load.paths,
+            options: &load.options,
             stop: session.stop,
         };
         let estimate = pending.estimate(session.console).await?;
         let range = estimate.range.filter(|range| !range.held.is_empty());
         let held = range.map(|range| range.message).or(estimate.held);
-        holds.extend(held.map(|reason| format!("`{}` would be held: {reason}", target.table)));
+        holds.extend(held.map(|reason| format!("`{name}` would be held: {reason}")));
         figures.extend(estimate.figures);
     }
     Ok(figures)

@@ -13,7 +13,9 @@ use tagma_proto::pb::{
 };
 
 use super::{
-    command::ImportSession, questions::ask_open_question, statuses::choose_classes,
+    command::ImportSession,
+    questions::{ask_open_question, check_decided},
+    statuses::choose_classes,
     tables::is_new_table,
 };
 use crate::{commands::event::all_questions, console::Console};
@@ -135,6 +137,7 @@ pub(super) async fn propose_purchase(
         request.answers.insert(key, value);
         proposal = propose(session, &request, &mut hints).await?;
     }
+    check_decided(&proposal.questions)?;
     let mut choices = choose_classes(session, model, &proposal, saved.is_some()).await?;
     if !choices.is_empty() {
         request.statuses.append(&mut choices);

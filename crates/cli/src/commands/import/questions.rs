@@ -7,6 +7,7 @@ use tagma_proto::pb::catalog::v1::ProposalQuestion;
 use tokio::task::spawn_blocking;
 
 use super::command::{ImportSession, unless_stopped};
+use crate::commands::event::answer_line;
 
 async fn read_reply(session: &ImportSession<'_>) -> Result<String, Failure> {
     let reading = async {
@@ -76,4 +77,21 @@ pub(super) async fn ask_open_question(
     let assumed = options.iter().position(|one| one.value == question.answer);
     let chosen = choose(session, &question.text, &texts, assumed.unwrap_or(0)).await?;
     Ok(Some((question.key.clone(), options[chosen].value.clone())))
+}
+
+/// Rejects a proposal with a question whose answer must not be assumed.
+pub(super) fn check_decided(questions: &[ProposalQuestion]) -> Result<(), Failure> {
+    let mut lines = String::new();
+    for question in questions.iter().filter(|one| one.required) {
+        lines += &format!("\n{}", question.text);
+        for option in &question.options {
+            lines += &format!("\n  {}", answer_line(question, option));
+        }
+    }
+    if lines.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::invalid(format!(
+        "sales depend on these questions; repeat the command with one answer to each:{lines}"
+    )))
 }

@@ -4,10 +4,13 @@ use std::{mem, path::PathBuf, sync::Mutex, time::Duration};
 
 use serde_json::Value;
 use tagma_client::{Connection, Failure, Progress, request_id, thousands};
-use tagma_core::{ErrorKind, schema::Name};
+use tagma_core::{
+    ErrorKind,
+    schema::{Name, NextFile},
+};
 use tagma_load::{
-    LoadEvent, LoadOptions, LoadOutcome, LoadProgress, LoadStep, Session, import_options,
-    list_loads, load_files, measure_effect,
+    LoadEvent, LoadOptions, LoadOutcome, LoadProgress, LoadStep, Session, declared_table,
+    import_options, list_loads, load_files, measure_effect,
 };
 use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, ListTablesRequest, SourceFile},
@@ -110,30 +113,70 @@ async fn record_new_tables(
     Ok(())
 }
 
+/// The files of one load, and how they are loaded.
+pub(super) struct FileLoad {
+    pub(super) paths: Vec<PathBuf>,
+    pub(super) options: LoadOptions,
+    /// Whether they are a complete list, which replaces the files of earlier loads.
+    pub(super) is_complete: bool,
+}
+
+/// The loads of a table's files. A load separates the exports among its files, except that they are
+/// all one complete list. Of such a list, only the parts of one date are loaded together.
+pub(super) async fn file_loads(
+    session: &ImportSession<'_>,
+    source: &ImportSource,
+    table: &ImportTable,
+) -> Result<Vec<FileLoad>, Failure> {
+    let target = table.target.clone().unwrap_or_default();
+    let declared = declared_table(session.connection, &import_options(&target, "")?).await?;
+    let is_complete = target.next_file == "complete"
+        || declared.is_some_and(|one| one.next_file == Some(NextFile::Complete));
+    let sample = |position: &u32| &source.samples[*position as usize];
+    // A date separates two exports, and a store or a city only the parts of one.
+    let is_date = |name: &&str| {
+        name.rsplit('=')
+            .next()
+            .is_some_and(|value| value.len() >= 4 && value.starts_with("20"))
+            || name.starts_with("month=")
+            || name.starts_with("day=")
+    };
+    let partition = |position: &u32| {
+        let directory = &sample(position).directory;
+        (!directory.is_empty()).then(|| Vec::from_iter(directory.split('/').filter(is_date)))
+    };
+    let is_one_load = |first: &u32, second: &u32| {
+        let are_parts = partition(first).is_some() && partition(first) == partition(second);
+        sample(first).sheet == sample(second).sheet && (!is_complete || are_parts)
+    };
+    let mut loads = Vec::new();
+    for samples in table.samples.chunk_by(is_one_load) {
+        let mut options = import_options(&target, &sample(&samples[0]).sheet)?;
+        options.allow_deletions = session.allows_deletions;
+        let paths = samples
+            .iter()
+            .map(|one| source.paths[*one as usize].clone());
+        loads.push(FileLoad {
+            paths: paths.collect(),
+            options,
+            is_complete,
+        });
+    }
+    Ok(loads)
+}
+
 async fn load_table(
     session: &mut ImportSession<'_>,
     source: &ImportSource,
     table: &ImportTable,
     changes: &mut ImportChanges,
 ) -> Result<Vec<LoadFigure>, Failure> {
-    let target = table.target.clone().unwrap_or_default();
-    let sheet = |sample: &u32| source.samples[*sample as usize].sheet.as_str();
-    // The types of a new table should fit all of its files. But the files of one load are a single
-    // complete list, whereas a later export must replace an earlier one.
-    let loads_together = target.create && target.next_file != "complete";
     let mut all = LoadOutcome::default();
-    for samples in table
-        .samples
-        .chunk_by(|a, b| loads_together && sheet(a) == sheet(b))
+    for FileLoad {
+        paths, mut options, ..
+    } in file_loads(session, source, table).await?
     {
-        let mut options = import_options(&target, sheet(&samples[0]))?;
-        options.allow_deletions = session.allows_deletions;
         options.stops_on_error = true;
-        let paths = Vec::from_iter(
-            samples
-                .iter()
-                .map(|one| source.paths[*one as usize].clone()),
-        );
         let mut done = load_recorded(session, &paths, &options, changes).await?;
         check_not_held(&done, &paths)?;
         outcome(&done)?;
@@ -148,7 +191,7 @@ async fn load_table(
         all.range = done.range.or(all.range.take());
     }
     let name =
-        Name::new(&target.table).map_err(|error| Failure::internal("invalid table", error))?;
+        Name::new(table_name(table)).map_err(|error| Failure::internal("invalid table", error))?;
     Ok(measure_effect(session.connection, &name, &all).await)
 }
 

@@ -39,6 +39,21 @@ pub(crate) fn partition_path(path: &Path) -> String {
         .join("/")
 }
 
+/// The directory that names the table of a part file, such as `part-00000.csv` or Hive's
+/// `000000_0`, and those below it, joined by `/`. Empty for any other file.
+pub(crate) fn part_directory(path: &Path) -> String {
+    let path = std::path::absolute(path).unwrap_or_default();
+    let mut names = Vec::from_iter(path.iter().map(|name| name.to_string_lossy()));
+    let file = names.pop().unwrap_or_default();
+    let number = file.strip_prefix("part-").or(file.strip_prefix("part_"));
+    let stem = file.split('.').next().unwrap_or_default();
+    let is_part = (stem.starts_with("0000") && !stem.contains(char::is_alphabetic))
+        || number.is_some_and(|rest| rest.starts_with(|first: char| first.is_ascii_digit()));
+    let is_table = |name: &str| name.contains(char::is_alphabetic) && !name.contains('=');
+    let table = names.iter().rposition(|name| is_part && is_table(name));
+    table.map_or_default(|start| names[start..].join("/"))
+}
+
 /// Adds the partition columns that the file does not have itself.
 ///
 /// # Errors

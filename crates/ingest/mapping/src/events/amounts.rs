@@ -217,7 +217,9 @@ impl<'a> SourceDraft<'a, '_> {
         let sample = &self.sample;
         let is_refund = self.is_refund_table && words::REFUND.fits(table, name);
         let is_paid = is_refund || words::PAID.fits(table, name);
-        if !sample.rows.is_empty() && !sample.any(&|row| sample.number(name, row) != 0.0) {
+        let is_zero =
+            !sample.rows.is_empty() && !sample.any(&|row| sample.number(name, row) != 0.0);
+        if is_zero || self.is_set_flag(name) {
             Basis::Unnamed
         } else if !is_paid && !words::AMOUNT.fits(table, name) {
             if words::PRICE.fits(table, name) {
@@ -367,7 +369,7 @@ impl<'a> SourceDraft<'a, '_> {
         for name in words::REFUND.columns(self.table, is_number) {
             let mut option = plain_option(name.as_str());
             let mut value = quoted(name);
-            let mut is_likely = !self.is_net_of(amount, name);
+            let mut is_likely = !self.is_net_of(amount, name) && !self.is_set_flag(name);
             // A line's own refund never exceeds its amount.
             let exceeds = |row| self.sample.number(name, row) > self.value(amount, row) + TOLERANCE;
             let counts_once = self.total_line.is_some() || self.needs_order_keys();

@@ -75,7 +75,8 @@ impl Host for SqlHost<'_> {
         let all = format!("SELECT oneid, {columns} FROM {table}");
         let limit = 2 * SAMPLE_ROWS;
         if total > limit {
-            let one_in = total.div_ceil(SAMPLE_ROWS);
+            // The people of a larger table's sample are then among those of a smaller one's.
+            let one_in = total.div_ceil(SAMPLE_ROWS).next_power_of_two();
             let sql = format!("{all} WHERE oneid % {one_in} = 0 LIMIT {limit}");
             let rows = self.0.select(&sql).await?;
             if !rows.is_empty() {

@@ -42,6 +42,7 @@ impl Linker<'_> {
         } else {
             source.filter.is_some() || source.has_orders()
         };
+        let order_key = table.parent_key().unwrap_or(&source.occurrence).to_vec();
         for &reference in &self.references {
             let mut columns = link_columns(table, reference);
             if needs_property {
@@ -55,6 +56,9 @@ impl Linker<'_> {
                 Some(sample) => sample,
                 None => Sample::read(self.host, table).await?,
             };
+            columns.retain(|name| {
+                reference.key.contains(name) || !sample.counts_lines(name, &order_key)
+            });
             if let Some(lookup) = find_lookup(self.host, &sample, &columns, reference).await? {
                 self.add(event, part, lookup, reference);
             }
@@ -146,6 +150,7 @@ pub(super) fn link_columns<'t>(table: &'t TableSchema, reference: &TableSchema) 
         let is_sku = |name: &Name| key.as_str() != "id" && words::PRODUCT_KEY.fits(table, name);
         columns.retain(|name| is_exact(name) || is_sku(name));
     }
+    columns.sort_by_key(|name| !is_exact(name));
     columns
 }
 

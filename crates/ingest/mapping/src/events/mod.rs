@@ -6,6 +6,8 @@
 mod amounts;
 mod concepts;
 mod conversion;
+mod flags;
+mod further_sources;
 mod host;
 mod inferred_statuses;
 mod lines;

@@ -138,7 +138,10 @@ pub(crate) fn can_be_source(table: &TableSchema) -> bool {
 fn holds_refunds(table: &TableSchema) -> bool {
     let mut amounts = words::REFUND.columns(table, is_number);
     amounts.extend(money_columns(table));
-    can_be_source(table) && words::REFUND_TABLE.fits_table(table) && !amounts.is_empty()
+    let is_dated_child = table.parent.is_some() && !time_columns(table).is_empty();
+    (can_be_source(table) || is_dated_child)
+        && words::REFUND_TABLE.fits_table(table)
+        && !amounts.is_empty()
 }
 
 /// The warning for a table that is requested with orders, but gives them neither lines nor refunds.
@@ -338,19 +341,7 @@ impl EventDraft<'_> {
         let mut derived = derive(self.host, table, &children, false, questionnaire).await?;
         if let Some(known) = known {
             keep_choices(self.event.sources.remove(known), &mut derived.source);
-        } else if let Some(other) = self.source_with_orders_of(&derived).await? {
-            let text = message!(
-                "proposal_overlap",
-                "`{other}` has the same order numbers. Are these different orders?",
-                other = self.event.sources[other].table
-            );
-            if !self.decide_to_add(table, text, false, true)? {
-                return Ok(());
-            }
-        } else if holds_top_ups(table)
-            && !self.event.sources.is_empty()
-            && !self.accepts_top_ups(table).await?
-        {
+        } else if !self.event.sources.is_empty() && !self.accepts_source(table, &derived).await? {
             return Ok(());
         }
         let position = known.unwrap_or(self.event.sources.len());
@@ -399,7 +390,10 @@ impl EventDraft<'_> {
     }
 
     /// The position of the source that has most of the order numbers of `derived`.
-    async fn source_with_orders_of(&self, derived: &DerivedSource) -> Result<Option<usize>> {
+    pub(super) async fn source_with_orders_of(
+        &self,
+        derived: &DerivedSource,
+    ) -> Result<Option<usize>> {
         for (position, source) in self.event.sources.iter().enumerate() {
             let Some(other) = source.occurrence.first() else {
                 continue;
@@ -424,10 +418,24 @@ impl EventDraft<'_> {
             return Ok(());
         }
         let mut derived = derive(self.host, table, &[], true, &mut self.questionnaire).await?;
-        let matched = self.source_with_orders_of(&derived).await?;
+        let matched = match &table.parent {
+            Some(parent) => self
+                .event
+                .sources
+                .iter()
+                .position(|one| one.table == parent.table),
+            None => self.source_with_orders_of(&derived).await?,
+        };
         let sources = &mut self.event.sources;
         // A source that has refunds may record the same ones.
-        let likely = matched.filter(|one| sources[*one].refunds.is_none());
+        let has_refunds = |one: &EventSource| {
+            one.refunds.is_some()
+                || one
+                    .lines
+                    .as_ref()
+                    .is_some_and(|lines| lines.refund.is_some())
+        };
+        let likely = matched.filter(|one| !has_refunds(&sources[*one]));
         let mut targets = vec![None];
         targets.extend(
             (0..sources.len())

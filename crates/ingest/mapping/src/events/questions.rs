@@ -13,6 +13,8 @@ use tagma_core::{
 const PURCHASE_TOPICS: &str = "event time order status paid cancelled stored_value \
     amount refunds original lines line_refunds line_status line_amount cents price \
     add of card_payments";
+/// The topic of the question about a flag is this, followed by its column.
+pub(super) const FLAG_TOPIC: &str = "flag_";
 /// The topics of the questions about other events.
 pub(super) const CONCEPT_TOPICS: &str = "kind event_time event_status event_amount";
 
@@ -31,6 +33,8 @@ pub struct Question {
     pub answer: String,
     /// Whether neither the data nor the user has decided it.
     pub is_open: bool,
+    /// Whether it is open, and only the user can choose between right and wrong sales.
+    pub is_required: bool,
 }
 
 /// The answers of a request, and the questions so far.
@@ -70,9 +74,18 @@ impl Questionnaire<'_> {
                 answer: options[chosen].0.clone(),
                 options,
                 is_open: is_doubtful && answer.is_none(),
+                is_required: false,
             });
         }
         Ok(chosen)
+    }
+
+    /// Makes a question required, if it is open.
+    pub(crate) fn require(&mut self, table: &Name, topic: &str) {
+        let key = format!("{table}.{topic}");
+        for question in self.questions.iter_mut().filter(|one| one.key == key) {
+            question.is_required = question.is_open;
+        }
     }
 
     /// Rejects an answer to a question that was not asked.
@@ -102,7 +115,7 @@ impl Questionnaire<'_> {
 pub(crate) fn purchase_question_table(key: &str) -> Option<&str> {
     let (table, topic) = key.split_once('.')?;
     let mut topics = PURCHASE_TOPICS.split(' ').chain(CONCEPT_TOPICS.split(' '));
-    topics.any(|one| one == topic).then_some(table)
+    (topic.starts_with(FLAG_TOPIC) || topics.any(|one| one == topic)).then_some(table)
 }
 
 /// An option that describes itself, such as a column.

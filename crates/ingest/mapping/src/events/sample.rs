@@ -22,6 +22,9 @@ const PROBE_BYTES_MAX: usize = 100;
 /// The percentage of orders that decides a column's [`Spread`].
 const USUAL_PERCENT_MIN: usize = 75;
 
+/// In fewer orders, products 1, 2 and so on can be in that sequence by chance.
+const NUMBERED_ORDERS_MIN: usize = 5;
+
 /// Rows as text. A row is addressed by its position.
 pub(super) struct Sample {
     people: Vec<Option<String>>,
@@ -79,6 +82,17 @@ impl Sample {
         self.people[row].as_deref()
     }
 
+    /// The power of two whose multiples are the OneIDs of its people; 1 if it has all people.
+    pub(super) fn step(&self) -> u64 {
+        let ids = self
+            .people
+            .iter()
+            .flatten()
+            .map(|one| one.parse().unwrap_or(1));
+        ids.fold(1 << 20, |bits: u64, id: u64| bits | id)
+            .isolate_lowest_one()
+    }
+
     /// 0 for NULL.
     pub(super) fn number(&self, column: &Name, row: usize) -> f64 {
         let number = self.text(column, row).and_then(|text| text.parse().ok());
@@ -124,6 +138,17 @@ impl Sample {
             }
         }
         groups.into_values().collect()
+    }
+
+    /// Whether a column counts 1, 2 and so on within nearly every order of several lines.
+    pub(super) fn counts_lines(&self, column: &Name, order_key: &[Name]) -> bool {
+        let mut orders = self.groups(order_key);
+        orders.retain(|lines| lines.len() > 1);
+        let counted = orders.iter().filter(|lines| {
+            let numbers = self.distinct(column, lines);
+            (1..=lines.len()).all(|number| numbers.contains(number.to_string().as_str()))
+        });
+        orders.len() >= NUMBERED_ORDERS_MIN && 10 * counted.count() >= 9 * orders.len()
     }
 
     /// The spread in nearly all orders, so that a few edited ones do not hide an order's total.

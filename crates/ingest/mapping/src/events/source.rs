@@ -97,6 +97,7 @@ pub(super) async fn derive(
     draft.choose_status().await?;
     draft.choose_payment_time()?;
     draft.choose_cancel_time()?;
+    draft.choose_flags()?;
     draft.choose_stored_value()?;
     draft.choose_amounts().await?;
     draft.read_child().await?;
@@ -245,7 +246,16 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     fn choose_time(&mut self) -> Result<&'a Name> {
-        let times = time_columns(self.table);
+        let mut times = time_columns(self.table);
+        // An array table's declared time is that of its order.
+        if self.table.parent.is_some()
+            && self.table.time.is_some()
+            && times
+                .get(1)
+                .is_some_and(|own| !words::UPDATE_TIME.fits(self.table, own))
+        {
+            times.swap(0, 1);
+        }
         let options = times.iter().map(|name| plain_option(name.as_str()));
         let text = message!("proposal_time", "Which column says when it happened?");
         let is_doubtful = self.table.time.as_ref() != times.first().copied();
@@ -260,6 +270,10 @@ impl<'a> SourceDraft<'a, '_> {
     fn choose_order(&mut self, time: &Name) -> Result<()> {
         if self.child.is_some_and(|child| child.parent_key().is_some()) {
             self.source.occurrence.clone_from(&self.table.key);
+            return Ok(());
+        }
+        if let Some(link) = self.table.parent_key() {
+            self.source.occurrence = link.to_vec();
             return Ok(());
         }
         let (mut keys, is_doubtful) = self.likely_keys(time);
@@ -291,9 +305,8 @@ impl<'a> SourceDraft<'a, '_> {
         Ok(())
     }
 
-    /// Whether a column is named like an order number, or has no other role and values that few
-    /// people share.
-    fn resembles_order_number(&self, name: &Name) -> bool {
+    /// Whether a column is named like money, a product or another part of a sale.
+    pub(super) fn has_role(&self, name: &Name) -> bool {
         let other_roles = [
             words::QUANTITY,
             words::DISCOUNT,
@@ -304,11 +317,16 @@ impl<'a> SourceDraft<'a, '_> {
             words::PAYMENT_METHOD,
             words::OUTLET,
         ];
-        let has_role = money_columns(self.table).contains(&name)
-            || other_roles.iter().any(|role| role.fits(self.table, name));
+        money_columns(self.table).contains(&name)
+            || other_roles.iter().any(|role| role.fits(self.table, name))
+    }
+
+    /// Whether a column is named like an order number, or has no other role and values that few
+    /// people share.
+    fn resembles_order_number(&self, name: &Name) -> bool {
         let values = self.sample.distinct(name, &self.sample.rows).len();
         let is_shared = 2 * values < self.sample.groups(from_ref(name)).len();
-        order_columns(self.table).contains(&name) || !(has_role || is_shared)
+        order_columns(self.table).contains(&name) || !(self.has_role(name) || is_shared)
     }
 
     /// The table's key, unless a load computes it.

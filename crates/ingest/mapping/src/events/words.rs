@@ -165,7 +165,7 @@ pub(crate) const PENDING: &str = "pending pending_payment unpaid awaiting_paymen
     待收费 待收款 待结账 待到店 待服务 scheduled";
 pub(crate) const CANCELLED: &str = "cancelled canceled void voided failed expired rejected trash \
     trade_closed 已取消 取消 已关闭 关闭 交易关闭 交易取消 作废 已作废 失败 支付失败 已拒绝 \
-    unavailable 无效订单 已撤销 爽约 未到店 no_show late_cancel";
+    unavailable 无效订单 已撤销 爽约 未到店 no_show late_cancel ";
 pub(crate) const REFUNDED: &str =
     "refunded refund returned return 已退款 退款 退款成功 全额退款 已退货 退货";
 /// A payment comes before an order, which may never be paid.

@@ -27,6 +27,7 @@ fn sample(source: &str, columns: &str) -> TableSample {
     }));
     TableSample {
         source: source.to_owned(),
+        directory: String::new(),
         sheet: String::new(),
         row_count: 1,
         is_complete: true,

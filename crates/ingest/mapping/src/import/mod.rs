@@ -3,6 +3,7 @@
 //! Names nominate and values decide. Nothing here reads a source or saves a definition.
 
 mod columns;
+mod customer_columns;
 mod documents;
 mod existing;
 mod keys;

@@ -8,8 +8,8 @@ use tagma_core::{journal::BUILT_IN, limits::NAME_BYTES_MAX, schema::Name, sql_te
 use super::TableSample;
 
 /// What a shop calls a customer. The last entries can also mean staff.
-const PERSON: &str = "customer member client buyer shopper patient cust 客户 会员 顾客 买家 患者 \
-    user account 用户";
+pub(super) const PERSON: &str = "customer member client buyer shopper patient cust 客户 会员 顾客 \
+    买家 患者 user account 用户";
 pub(super) const STAFF: &str = "employee staff admin administrator supplier vendor seller \
     salesperson sale_person sale_rep cashier doctor manager operator 员工 顾问 咨询师 医生 供应商 \
     店员 导购 收银员 管理员";
@@ -158,9 +158,12 @@ fn singular(word: &str) -> String {
     word.strip_suffix('s').unwrap_or(word).to_owned()
 }
 
-/// What all exports of a source are called: its sheet, its file without the extension, the date
-/// and the copy number, or its database table without the schema.
+/// What all exports of a source are called: the directory of its parts, its sheet, its file without
+/// the extension, the date and the copy number, or its database table without the schema.
 pub(super) fn label(sample: &TableSample) -> String {
+    if let Some(directory) = sample.directory.split_terminator('/').next() {
+        return without_export_date(directory);
+    }
     let mut stem = sample.source.as_str();
     while let Some((start, extension)) = stem.rsplit_once('.') {
         let mut known = EXTENSIONS.split_whitespace();
@@ -215,7 +218,8 @@ fn after_date(text: &str) -> Option<&str> {
 
 /// The numbers in a file's name, by which its exports sort from the oldest to the newest.
 pub(super) fn export_order(sample: &TableSample) -> Vec<u64> {
-    let numbers = sample.source.split(|letter: char| !letter.is_ascii_digit());
+    let path = format!("{}/{}", sample.directory, sample.source);
+    let numbers = path.split(|letter: char| !letter.is_ascii_digit());
     numbers.filter_map(|number| number.parse().ok()).collect()
 }
 

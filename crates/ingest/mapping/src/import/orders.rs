@@ -1,6 +1,8 @@
 //! Recognizes orders and their lines, and chooses the tables of the purchase.
 
 use tagma_core::{
+    Message,
+    business_event::StatusClass,
     error::ServiceResult as Result,
     message,
     schema::{Name, TableKind},
@@ -10,7 +12,7 @@ use super::{PlannedTable, source::Source};
 use crate::events::{
     Content,
     questions::{Questionnaire, none_option, plain_option},
-    words,
+    suggested_class, words,
 };
 
 /// The topic of the question which table has the purchases.
@@ -18,6 +20,8 @@ pub(super) const PURCHASE_TOPIC: &str = "purchase";
 /// The most telling word comes first.
 const ORDERS: &str = "order 订单 sale 销售 收银 消费 purchase invoice receipt 小票 transaction 交易 \
     payment 收款 visit 到店";
+/// Those of [`ORDERS`] that never mean a payment or a copy of an order.
+const SALES: &str = "order 订单 sale 销售";
 /// Money that is no sale, or was one earlier.
 const NOT_ORDERS: &str = "划扣 消耗 核销 充值 储值 剩余 余额 积分 购物车 采购 退款 退货 售后 topup top_up \
     recharge deposit balance point cart wishlist coupon refund return quote";
@@ -62,6 +66,32 @@ pub(super) fn is_payments_or_refunds(source: &Source<'_>) -> bool {
     (source.noun.has(PAYMENTS) && !source.noun.ends_with("order 订单")) || is_refunds(source)
 }
 
+/// Whether its rows name an order of another source, as lines, invoices and payments do. Two tables
+/// with the same keys may only number their orders alike.
+fn belongs_to_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
+    let mut links = source.links.iter();
+    links.any(|link| source.key != [link.field] && has_order_name(&sources[link.target]))
+}
+
+fn has_products(source: &Source<'_>) -> bool {
+    let mut roles = [words::ITEM, words::PRODUCT_KEY].into_iter();
+    roles.any(|role| source.fields.iter().any(|one| one.rank(&role).is_some()))
+}
+
+/// Whether its rows look like customers' orders, with or without a customer.
+pub(super) fn has_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
+    let has_sales =
+        order_number(source).is_some() || (has_order_name(source) && has_products(source));
+    (source.noun.ends_with("order 订单") || (has_sales && source.has_amount()))
+        && !source
+            .fields
+            .iter()
+            .any(|one| one.phrase.has("supplier 供应商"))
+        && !source.activity_dates().is_empty()
+        && !source.noun.has(NOT_ORDERS)
+        && !belongs_to_orders(source, sources)
+}
+
 /// A table that the import loads, with its source.
 pub(super) struct LoadedTable<'s> {
     pub(super) source: &'s Source<'s>,
@@ -84,6 +114,22 @@ impl LoadedTable<'_> {
         })
     }
 
+    /// Whether it sells goods as `first` does, instead of recording the payments for them.
+    fn has_further_sales(&self, first: &Self, tables: &[Self], sources: &[Source<'_>]) -> bool {
+        let source = self.source;
+        let names =
+            |one: &Self| Vec::from_iter(one.source.fields.iter().map(|one| one.name.clone()));
+        let sells =
+            source.noun.ends_with(SALES) || self.lines(tables).is_some() || has_products(source);
+        // `draft_orders` and `cancelled_orders` have no status that would exclude them.
+        let class = suggested_class(source.noun.first_word(), false);
+        let is_void = class.is_some_and(|class| class != StatusClass::Counted);
+        let is_alike = names(self) == names(first) && !belongs_to_orders(source, sources);
+        (is_alike || (sells && has_orders(source, sources)))
+            && !is_payments_or_refunds(source)
+            && !is_void
+    }
+
     /// How much it looks like the orders; the lowest is best. `None`: it does not.
     pub(super) fn order_rank(&self, tables: &[Self]) -> Option<(bool, bool, usize)> {
         let source = self.source;
@@ -101,10 +147,12 @@ impl LoadedTable<'_> {
     }
 }
 
-/// One table of orders, its lines, their lookups, a table of refunds, and those of top-ups.
+/// The tables of orders, their lines and lookups, and the tables of refunds and top-ups.
 pub(super) fn purchase_tables(
     tables: &[LoadedTable<'_>],
+    sources: &[Source<'_>],
     asked: &mut Questionnaire<'_>,
+    warnings: &mut Vec<Message>,
 ) -> Result<Vec<Name>> {
     let ranked = tables
         .iter()
@@ -118,7 +166,9 @@ pub(super) fn purchase_tables(
     let Some((best, first)) = ranked.first() else {
         return Ok(top_ups);
     };
-    let is_tie = ranked.get(1).is_some_and(|(rank, _)| rank == best);
+    let is_tie = ranked.get(1).is_some_and(|(rank, second)| {
+        rank == best && !second.has_further_sales(first, tables, sources)
+    });
     let names = ranked.iter().map(|(_, one)| one.table.name.as_str());
     let mut options = Vec::from_iter(names.map(plain_option));
     options.push(none_option());
@@ -127,8 +177,28 @@ pub(super) fn purchase_tables(
     let Some((_, orders)) = ranked.get(chosen) else {
         return Ok(Vec::new());
     };
-    let mut names = vec![orders.table.name.clone()];
-    names.extend(orders.lines(tables).map(|lines| lines.table.name.clone()));
+    let mut sales = vec![*orders];
+    for ((lacks_amount, has_other_content, _), other) in &ranked {
+        let table = &other.table.name;
+        if *lacks_amount || *has_other_content || *table == orders.table.name {
+            continue;
+        }
+        if other.has_further_sales(orders, tables, sources) {
+            sales.push(*other);
+        } else if !other.table.exists && !belongs_to_orders(other.source, sources) {
+            warnings.push(message!(
+                "import_amounts_not_counted",
+                "the amounts of `{table}` do not count as sales. If no other table has them, add \
+                 them with `tagma event propose {table}`",
+                table
+            ));
+        }
+    }
+    let mut names = Vec::new();
+    for one in sales {
+        names.push(one.table.name.clone());
+        names.extend(one.lines(tables).map(|lines| lines.table.name.clone()));
+    }
     // Products, and then their categories.
     for _ in 0..2 {
         let known = tables.iter().filter(|one| names.contains(&one.table.name));
@@ -139,7 +209,7 @@ pub(super) fn purchase_tables(
             }
         }
     }
-    let refunds = tables.iter().find(|one| {
+    let refunds = tables.iter().filter(|one| {
         let has_rows = matches!(one.table.kind, TableKind::Keyed | TableKind::Events);
         has_rows && is_refunds(one.source)
     });

@@ -9,6 +9,7 @@ use tagma_core::schema::{
 
 use super::{
     ImportRequest, PlannedIdentifier,
+    customer_columns::{ChosenColumns, CustomerColumn},
     names::STAFF,
     orders,
     source::{Field, ORDER_DATE, Source, is_placeholder},
@@ -20,7 +21,7 @@ const CUSTOMER: &str = "customer";
 const PLATFORM_IDS: [&str; 3] = ["unionid", "openid", "external_userid"];
 pub(super) const PHONE: &str = "手机 电话 联系方式 *phone *mobile tel cell";
 /// Columns about the recipient of an order, who is usually the buyer, but not of a gift.
-const RECIPIENT: &str = "*receiver *recipient shipping ship 收货 收件";
+pub(super) const RECIPIENT: &str = "*receiver *recipient shipping ship 收货 收件";
 /// Columns that can be about another person than the customer, or about a business.
 const OTHER_PARTY: &str = "*billing bill *fax *referr *invit parent emergency store shop company \
     by 传真 推荐 邀请 介绍 紧急 门店 添加人";
@@ -196,6 +197,7 @@ pub(super) struct IdentifierFinder<'s> {
     pub(super) sources: &'s [Source<'s>],
     /// The position of the list of customers.
     pub(super) customers: Option<usize>,
+    pub(super) chosen: &'s ChosenColumns,
 }
 
 impl IdentifierFinder<'_> {
@@ -207,7 +209,7 @@ impl IdentifierFinder<'_> {
             return Vec::from_iter(stored.map(|(name, column)| plain(name.clone(), column, false)));
         }
         let is_customers = self.customers == Some(position);
-        if !is_customers && is_thing(source) {
+        if !is_customers && is_thing(source) && !self.chosen.contains_key(&position) {
             return Vec::new();
         }
         let mut found = if is_customers {
@@ -303,11 +305,42 @@ impl IdentifierFinder<'_> {
             let contact = self.contact(field);
             found.push(contact.unwrap_or_else(|| self.number(field, is_first)));
         }
+        let accounts = self.chosen.values().flatten().filter_map(|one| one.listed);
+        for field in accounts.map(|account| &source.fields[account]) {
+            if found.iter().all(|one| one.column != *field.name) {
+                found.push(self.account(field));
+            }
+        }
         found
+    }
+
+    /// A column that identifies customers without being their member number.
+    fn account(&self, field: &Field<'_>) -> PlannedIdentifier {
+        self.contact(field)
+            .unwrap_or_else(|| self.number(field, false))
+    }
+
+    /// A chosen column has the type of the column with its values in the list of customers.
+    fn chosen_identifier(&self, source: &Source<'_>, chosen: &CustomerColumn) -> PlannedIdentifier {
+        let field = &source.fields[chosen.field];
+        let listed = self
+            .customers
+            .zip(chosen.listed)
+            .and_then(|(list, listed)| {
+                let mut known = self.identifiers(list).into_iter();
+                known.find(|one| one.column == *self.sources[list].fields[listed].name)
+            });
+        PlannedIdentifier {
+            column: field.name.clone(),
+            ..listed.unwrap_or_else(|| self.account(field))
+        }
     }
 
     /// The column with the customer of a row.
     pub(super) fn customer_of(&self, position: usize) -> Option<PlannedIdentifier> {
+        if let Some(chosen) = self.chosen.get(&position) {
+            return Some(self.chosen_identifier(&self.sources[position], chosen.as_ref()?));
+        }
         self.listed_customer(position).or_else(|| {
             // The members may be loaded already, and the list here be another, such as of contacts.
             let source = &self.sources[position];

@@ -81,7 +81,8 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
             loaded[position].table.guests_by = guests_by(one);
         }
     }
-    model.purchase_tables = orders::purchase_tables(&loaded, &mut asked)?;
+    model.purchase_tables =
+        orders::purchase_tables(&loaded, &sources, &mut asked, &mut model.warnings)?;
     model.tables = Vec::from_iter(loaded.into_iter().map(|one| one.table));
     // An answer about a role can make the question about the purchase unnecessary.
     let mut answers = request.answers.clone();
@@ -99,7 +100,7 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
     model.questions = checked.finish()?;
     for question in &mut model.questions {
         let is_loaded = model.tables.iter().any(|one| one.name == question.table);
-        question.is_open &= is_loaded || question.key == format!("{}.role", question.table);
+        question.is_open &= is_loaded || !question.key.contains(".link.");
     }
     Ok(model)
 }

@@ -5,7 +5,9 @@ use std::cmp::Reverse;
 use tagma_core::{Message, error::ServiceResult as Result, message, schema::TableKind};
 
 use super::{
-    ImportRequest, PlannedIdentifier, orders,
+    ImportRequest, PlannedIdentifier,
+    customer_columns::{ChosenColumns, choose_customer_columns},
+    orders,
     people::{self, IdentifierFinder},
     source::{Link, Source},
 };
@@ -77,7 +79,7 @@ pub(super) struct Decision {
     pub(super) reason: Message,
     is_doubtful: bool,
     /// Whether it has a customer's number, and not only contact details.
-    has_customer: bool,
+    pub(super) has_customer: bool,
 }
 
 impl Decision {
@@ -86,7 +88,7 @@ impl Decision {
         self.reason = reason;
     }
 
-    fn may_be(&self, role: SourceRole) -> bool {
+    pub(super) fn may_be(&self, role: SourceRole) -> bool {
         self.role.is_none_or(|own| own == role)
     }
 
@@ -107,12 +109,37 @@ pub(super) fn decide_roles(
     sources: &[Source<'_>],
     asked: &mut Questionnaire<'_>,
 ) -> Result<Vec<Decision>> {
+    let mut decisions = assign_roles(request, sources, &ChosenColumns::new());
+    let chosen = choose_customer_columns(sources, &decisions, request.is_database, asked)?;
+    if !chosen.is_empty() {
+        decisions = assign_roles(request, sources, &chosen);
+    }
+    for (source, decision) in sources.iter().zip(&mut decisions) {
+        if decision.role.is_none() {
+            decision.skip(message!(
+                "import_skip_unrelated",
+                "it has no column that identifies customers, and is neither the lines nor a \
+                 lookup of a table that has one"
+            ));
+        }
+        confirm(source, decision, asked)?;
+    }
+    Ok(decisions)
+}
+
+/// One decision per source. A source that is unrelated to customers gets no role.
+fn assign_roles(
+    request: &ImportRequest<'_>,
+    sources: &[Source<'_>],
+    chosen: &ChosenColumns,
+) -> Vec<Decision> {
     let mut decisions = Vec::from_iter(sources.iter().map(|one| first_decision(one, request)));
     let customers = choose_customers(sources, &mut decisions);
     let finder = IdentifierFinder {
         request,
         sources,
         customers,
+        chosen,
     };
     for (position, decision) in decisions.iter_mut().enumerate() {
         if !matches!(
@@ -133,17 +160,7 @@ pub(super) fn decide_roles(
         }
     }
     choose_references(sources, &mut decisions, request.is_database);
-    for (source, decision) in sources.iter().zip(&mut decisions) {
-        if decision.role.is_none() {
-            decision.skip(message!(
-                "import_skip_unrelated",
-                "it has no column that identifies customers, and is neither the lines nor a \
-                 lookup of a table that has one"
-            ));
-        }
-        confirm(source, decision, asked)?;
-    }
-    Ok(decisions)
+    decisions
 }
 
 /// What the user's answer, an existing table or the source alone decides.

@@ -7,6 +7,8 @@ use tagma_core::schema::{ColumnType, Name};
 pub struct TableSample {
     /// The name of the file, or of the database table.
     pub source: String,
+    /// For a part file, the directory of its table, followed by its partitions. Otherwise empty.
+    pub directory: String,
     /// Empty unless the source is a workbook with several sheets.
     pub sheet: String,
     /// The number of rows in the source, which may be an estimate.

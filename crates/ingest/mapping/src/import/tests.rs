@@ -46,6 +46,7 @@ fn sample(source: &str, csv: &str) -> TableSample {
     });
     TableSample {
         source: source.to_owned(),
+        directory: String::new(),
         sheet: String::new(),
         row_count: rows.len() as u64,
         is_complete: true,

@@ -1,0 +1,142 @@
+//! Finds the columns that only say yes or no, and decides which of their rows count.
+
+use tagma_core::{
+    error::ServiceResult as Result,
+    message,
+    schema::{ColumnType, Name},
+    sql_text::{quoted, string_literal},
+};
+
+use super::{
+    questions::FLAG_TOPIC,
+    source::SourceDraft,
+    words::{self, data_columns, is_code},
+};
+
+const YES: [&str; 6] = ["1", "true", "t", "y", "yes", "是"];
+const NO: [&str; 6] = ["0", "false", "f", "n", "no", "否"];
+
+/// What rules out a sale, and what makes one. A scheduled or shipped order may or may not count.
+const VOID: &str = "cancelled canceled cancel void voided deleted test 取消 作废 删除";
+const PAID: &str = "paid 支付 付款";
+
+/// How a column spells its two values. `None`: the sample lacks that value.
+struct Flag {
+    yes: Option<String>,
+    no: Option<String>,
+}
+
+/// Whether a name is one of `list`, apart from the words that make it a flag, as in `is_paid`.
+fn is_named(name: &Name, list: &str) -> bool {
+    let words = words::name_words(name.as_str());
+    let stem = words.trim_start_matches("_is_").trim_start_matches("_是否");
+    words::position_in(list, &stem.trim_end_matches("_flag_").replace('已', "")).is_some()
+}
+
+impl SourceDraft<'_, '_> {
+    fn flag(&self, name: &Name) -> Option<Flag> {
+        let mut values = self.sample.distinct(name, &self.sample.rows);
+        let mut take = |words: [&str; 6]| {
+            let is_word = |value: &&str| words.contains(&value.to_lowercase().as_str());
+            values.extract_if(.., is_word).next().map(str::to_owned)
+        };
+        let flag = Flag {
+            yes: take(YES),
+            no: take(NO),
+        };
+        values.is_empty().then_some(flag)
+    }
+
+    /// Whether a column has only 1 and 0, and so is no amount, whatever its name is.
+    pub(super) fn is_set_flag(&self, name: &Name) -> bool {
+        self.flag(name).is_some_and(|flag| flag.yes.is_some())
+    }
+
+    /// Whether some person has rows with different values. Otherwise it describes the person.
+    fn varies_by_order(&self, name: &Name) -> bool {
+        let sample = &self.sample;
+        let values = sample.distinct(name, &sample.rows).into_iter();
+        let people = values.map(|value| sample.people(&sample.rows_with(name, value)).len());
+        people.sum::<usize>() > sample.people(&sample.rows).len()
+    }
+
+    pub(super) fn choose_flags(&mut self) -> Result<()> {
+        for column in data_columns(self.table) {
+            let name = &column.name;
+            let suits = is_code(column.column_type) || column.column_type == ColumnType::Bool;
+            let is_free = !self.used.contains(&name) && !self.source.occurrence.contains(name);
+            if let Some(flag) = self.flag(name).filter(|_| suits && is_free) {
+                self.choose_flag(name, &flag, column.column_type)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn choose_flag(&mut self, name: &Name, flag: &Flag, column_type: ColumnType) -> Result<()> {
+        let rows = self.sample.rows.len();
+        let set = flag
+            .yes
+            .as_ref()
+            .map_or(0, |yes| self.sample.rows_with(name, yes).len());
+        let (assumed, excluded) = if is_named(name, VOID) && set < rows {
+            ("no", set)
+        } else if is_named(name, PAID) && self.status.is_none() && set > 0 {
+            ("yes", rows - set)
+        } else if set == 0 || set == rows || self.has_role(name) {
+            return Ok(());
+        } else {
+            ("", 0)
+        };
+        let is_unexplained =
+            assumed.is_empty() && self.status.is_none() && self.varies_by_order(name);
+        let column = quoted(name);
+        let literal = |value: &String| match column_type {
+            ColumnType::Text => string_literal(value),
+            _ => value.clone(),
+        };
+        let is_set = flag
+            .yes
+            .as_ref()
+            .map(|yes| format!("{column} = {}", literal(yes)));
+        let is_unset = match (&flag.yes, &flag.no) {
+            (Some(yes), _) => format!("({column} IS NULL OR {column} <> {})", literal(yes)),
+            (None, Some(no)) => format!("({column} IS NULL OR {column} = {})", literal(no)),
+            (None, None) => return Ok(()),
+        };
+        let percent = 100 * set / rows;
+        let mut choices = vec![
+            ("", message!("proposal_every_row", "every row"), None),
+            (
+                "no",
+                message!("proposal_flag_unset", "only those without it"),
+                Some(is_unset),
+            ),
+        ];
+        if is_set.is_some() {
+            choices.push((
+                "yes",
+                message!("proposal_flag_set", "only those with it"),
+                is_set,
+            ));
+        }
+        choices.sort_by_key(|(value, ..)| *value != assumed);
+        let options = choices
+            .iter()
+            .map(|(value, text, _)| ((*value).to_owned(), text.clone()));
+        let text = message!(
+            "proposal_flag",
+            "`{column}` is set in {percent}% of the rows. Which rows count?",
+            column = name,
+            percent
+        );
+        let topic = format!("{FLAG_TOPIC}{name}");
+        let chosen = self.decide(
+            &topic,
+            text,
+            options.collect(),
+            excluded > 0 || is_unexplained,
+        )?;
+        self.conditions.extend(choices.swap_remove(chosen).2);
+        Ok(())
+    }
+}

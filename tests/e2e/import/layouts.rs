@@ -1,0 +1,207 @@
+//! Layouts in which values, and not names, show what the sales are.
+
+use std::ops::Range;
+
+use anyhow::Result;
+use serde_json::json;
+use tagma_tests::harness::Server;
+
+use super::{Totals, check_later_purchase, check_purchase, export, import, rows, table_count};
+
+fn csv(header: &str, numbers: Range<u64>, row: impl Fn(u64) -> String) -> String {
+    String::from_iter(
+        [header.to_owned()]
+            .into_iter()
+            .chain(numbers.map(row))
+            .map(|line| line + "\n"),
+    )
+}
+
+/// Orders of 10.00 each.
+fn totals(orders: u64, buyers: u64) -> Totals {
+    Totals {
+        orders,
+        buyers,
+        sales_cents: orders * 1_000,
+    }
+}
+
+#[test]
+fn orders_without_a_known_buyer_stop_the_import_until_a_column_is_named() -> Result<()> {
+    let server = Server::start()?;
+    let order = |n| format!("A{n},fan{},2026-05-02,10.00", n % 4);
+    let orders = |name: &str, numbers| {
+        let text = csv("Order ID,Handle,Order Date,Total", numbers, order);
+        export(
+            &server,
+            name,
+            &[("orders.csv", &text), ("products.csv", "sku,name\nT,Tea\n")],
+        )
+    };
+    let first = orders("first", 0..20)?;
+    let answer = "orders.customer=handle";
+    let stopped = server.client().refused(&["import", &first, "--yes"])?;
+    assert!(stopped.message.contains(answer), "{stopped:?}");
+    assert_eq!(table_count(&server)?, 0);
+    let report = server
+        .client()
+        .ask(&["import", &first, "--yes", "--answer", answer])?;
+    check_purchase(&report, &totals(20, 4))?;
+    check_later_purchase(
+        &server,
+        &import(&server, &orders("second", 15..30)?)?,
+        &totals(30, 4),
+    )
+}
+
+#[test]
+fn a_marketplace_is_a_second_source_whose_accounts_join_the_members() -> Result<()> {
+    let server = Server::start()?;
+    let members = csv("会员卡号,姓名,淘宝昵称", 0..10, |n| {
+        format!("C{n},客{n},tb{n}")
+    });
+    let header = "小票号,销售时间,会员卡号,商品名称,实收金额";
+    let till = csv(header, 0..10, |n| {
+        format!("X{n},2026-05-02 10:00:00,C{n},面霜,10")
+    });
+    let header = "订单编号,下单时间,买家会员名,商品标题,实付金额";
+    let online = csv(header, 4..14, |n| {
+        format!("T{n},2026-05-02 21:00:00,tb{n},面霜,10")
+    });
+    let copy = till.replace("\nX", "\nF");
+    let files = [
+        ("会员.csv", &*members),
+        ("门店销售.csv", &till),
+        ("天猫订单.csv", &online),
+        ("销售副本.csv", &copy),
+    ];
+    check_purchase(
+        &import(&server, &export(&server, "brand", &files)?)?,
+        &totals(20, 14),
+    )
+}
+
+#[test]
+fn stores_with_the_same_receipt_numbers_need_an_answer() -> Result<()> {
+    let server = Server::start()?;
+    let [north, south] = [1, 2].map(|day| {
+        let row = |n| format!("R{n},M{},2026-05-0{day},10.00", n % 3);
+        csv("receipt_no,member_id,sold_on,amount", 0..12, row)
+    });
+    let files = export(
+        &server,
+        "chain",
+        &[("north.csv", &north), ("south.csv", &south)],
+    )?;
+    let stopped = server.client().refused(&["import", &files, "--yes"])?;
+    assert!(stopped.message.contains("south.add=yes"), "{stopped:?}");
+    let report = server
+        .client()
+        .ask(&["import", &files, "--yes", "--answer=south.add=yes"])?;
+    check_purchase(&report, &totals(24, 3))
+}
+
+#[test]
+fn flags_decide_which_orders_count_also_once_they_are_first_set() -> Result<()> {
+    let server = Server::start()?;
+    let orders = |name: &str, numbers| {
+        let header = "id,user_id,created_at,total,is_paid,is_cancelled,是否删除,c8";
+        let text = csv(header, numbers, |n| {
+            let paid = u8::from(n != 100);
+            let deleted = if n == 101 { "是" } else { "否" };
+            format!(
+                "{n},U{},2026-05-02,10.00,{paid},{},{deleted},{}",
+                n % 3,
+                n == 125,
+                n % 2
+            )
+        });
+        export(&server, name, &[("orders.csv", &text)])
+    };
+    let report = import(&server, &orders("first", 100..120)?)?;
+    check_purchase(&report, &totals(18, 3))?;
+    let mut questions = report["purchase"]["questions"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    assert!(questions.any(|one| one["key"] == "orders.flag_c8" && one["open"] == true));
+    check_later_purchase(
+        &server,
+        &import(&server, &orders("second", 120..130)?)?,
+        &totals(27, 3),
+    )
+}
+
+#[test]
+fn a_line_number_is_no_product_and_a_refund_needs_no_customer() -> Result<()> {
+    let server = Server::start()?;
+    let orders = csv("order_id,customer_id,order_date", 0..10, |n| {
+        format!("A{n},C1,2026-05-02")
+    });
+    // Product 9 is no longer in the catalogue, which has every line number.
+    let line = |n| {
+        format!(
+            "A{},{},{},5.00",
+            n / 2,
+            n % 2 + 1,
+            if n == 0 { 9 } else { 3 }
+        )
+    };
+    let lines = csv("order_id,item_id,product_id,amount", 0..20, line);
+    let files = [
+        ("orders.csv", &*orders),
+        ("order_items.csv", &lines),
+        (
+            "products.csv",
+            "product_id,category\n1,tea\n2,tea\n3,cups\n",
+        ),
+        (
+            "refunds.csv",
+            "order_id,refund_date,refund_amount\nA3,2026-05-03,4.00\n",
+        ),
+    ];
+    let report = import(&server, &export(&server, "shop", &files)?)?;
+    check_purchase(
+        &report,
+        &Totals {
+            sales_cents: 9_600,
+            ..totals(10, 1)
+        },
+    )?;
+    let cups = rows(
+        &server,
+        "SELECT count(*) AS n FROM purchase WHERE category = 'cups'",
+    )?;
+    assert_eq!(cups, json!([{"n": 19}]));
+    Ok(())
+}
+
+#[test]
+fn the_part_files_of_a_directory_are_one_table_in_every_export() -> Result<()> {
+    let server = Server::start()?;
+    for day in 1..=2 {
+        let write = |directory: &str, header: &str, row: &dyn Fn(u64) -> String| {
+            let [first, second] = [0..10, 10..20].map(|numbers| csv(header, numbers, row));
+            let files = [
+                ("part-00000-5c1f.csv", &*first),
+                ("part-00001-5c1f.csv", &second),
+            ];
+            export(&server, &format!("day-{day}/{directory}"), &files)
+        };
+        write("members", "member_id,name,balance", &|n| {
+            format!("M{n},Ann,{day}")
+        })?;
+        let order = |n| format!("A{day}-{n},M{n},2026-03-0{day},10.00");
+        write(
+            &format!("orders/dt=2026-03-0{day}"),
+            "order_id,member_id,paid_on,amount",
+            &order,
+        )?;
+        import(&server, &export(&server, &format!("day-{day}"), &[])?)?;
+        assert_eq!(table_count(&server)?, 2);
+        assert_eq!(server.client().count(&format!("balance = {day}"))?, 20);
+        let orders = rows(&server, "SELECT count(*) AS n FROM purchase")?;
+        assert_eq!(orders, json!([{"n": 20 * day}]));
+    }
+    Ok(())
+}
