@@ -40,7 +40,6 @@ Catalog | define load | | DeleteTable
 Catalog | define_segments | | DeleteSegment
 Channel | browse | ListChannelKinds ListChannels |
 Channel | manage_channels | | SaveChannel DeleteChannel TestChannel
-Channel | manage_channels reveal | | ListContacts
 Channel | browse lookup | ListPersonConsent |
 Channel | deliver | GetConsent | SetConsent
 Channel | deliver lookup | ListInbox |

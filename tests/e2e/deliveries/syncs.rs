@@ -58,46 +58,22 @@ fn contacts_are_tagged(shop: &Shop) -> Result<()> {
     let customers: Vec<&str> = customers.iter().map(String::as_str).collect();
     wecom.state().add_contacts("007", &customers);
     let (url, secret) = (wecom.url(), shop.file("wecom", SECRET)?);
-    shop.apply(&format!(
-        "channel: wecom\nkind: wecom_tags\n\
-         address: wecom_contacts.external_userid\nstaff: wecom_contacts.staff\n\
-         settings: {{corp_id: {CORP_ID}, secret: 'file:{secret}', endpoint: '{url}'}}"
-    ))?;
-    let first = shop.run("channel import-contacts wecom", &[])?;
-    assert!(first["rows"] == 150 && first["created"] == 150, "{first}");
+    let settings = format!("{{corp_id: {CORP_ID}, secret: 'file:{secret}', endpoint: '{url}'}}");
     wecom.state().add_contacts("li", &["wm1"]);
-    let second = shop.run("channel import-contacts wecom", &[])?;
-    assert!(second["rows"] == 151 && second["created"] == 0, "{second}");
+    shop.apply(&format!(
+        "connector: wecom\ntable: wecom_contacts\nschedule: '@daily'\nwecom: {settings}"
+    ))?;
+    shop.run("connector run wecom", &[])?;
+    shop.apply(&format!(
+        "channel: wecom\nkind: wecom_tags\nsettings: {settings}\n\
+         address: wecom_contacts.external_userid\nstaff: wecom_contacts.staff"
+    ))?;
 
     let audience = "EXISTS (SELECT 1 FROM wecom_contacts WHERE staff = 'li')";
     shop.run("deliver --wait --channel wecom --set vip", &[audience])?;
     let state = wecom.state();
     let tagged: Vec<String> = state.tags.keys().flat_map(|id| state.tagged(id)).collect();
     assert_eq!(tagged, ["007/wm1", "li/wm1"]);
-    drop(state);
-
-    // WeCom still has an erased contact.
-    shop.run("privacy erase external_userid:wm7 --yes", &[])?;
-    wecom.state().pairs.retain(|pair, _| pair.0 != "li");
-    let third = shop.run("channel import-contacts wecom", &[])?;
-    assert_eq!(shop.run("count", &[audience])?["count"], 0);
-    let load = &shop.run("load list", &[])?["loads"][0];
-    assert!(
-        third["rows"] == 149 && load["suppressed"].as_u64() < Some(1),
-        "{load}"
-    );
-    assert_eq!(third["deleted"], 1, "{third}");
-
-    // The channel does not list the contacts of another source.
-    let rows = "staff,external_userid,unionid\nli,other1,u1\n";
-    shop.run(
-        "load --table wecom_contacts",
-        &[&shop.file("other.csv", rows)?],
-    )?;
-    shop.run("channel import-contacts wecom", &[])?;
-    assert_eq!(shop.run("count", &[audience])?["count"], 1);
-    shop.run("channel import-contacts wecom --allow-deletions", &[])?;
-    assert_eq!(shop.run("count", &[audience])?["count"], 0);
     Ok(())
 }
 

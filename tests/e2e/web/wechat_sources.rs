@@ -89,8 +89,7 @@ impl Brand {
             brand.run(&format!("connector test {kind}"))?;
             brand.run(&format!("connector run {kind}"))?;
         }
-        let imported = brand.run("channel import-contacts wecom --table wecom_friends")?;
-        assert_eq!(imported["table"], "wecom_friends");
+
         brand.run_on("apply -f", "members.yaml", MEMBERS)?;
         Ok(brand)
     }

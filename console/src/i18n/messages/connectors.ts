@@ -56,7 +56,6 @@ export default {
     "部分数据的增量字段没有更新或延迟提交，为避免重复未被导入。请为数据表指定主键后执行全量比对{remedy:omit}",
   last_comparison: "上次比对：{count} {finding}",
   tombstones_delete_level: "所有节点升级后，才能开启“墓碑消息删除对应的行”",
-  compare_never_level: "所有节点升级后，才能将全量比对设为 never",
   held_by_default:
     "行在数据源中已不存在，但仍计入统计。如果确已删除，请将 missing 设为 delete；如果只是归档或被筛除，请设为 keep",
   held_shared_table: "行在数据源中已不存在，但该表还有其他来源的数据，因此未删除",

@@ -44,8 +44,6 @@ export default {
   campaign_key_fixed:
     "活动“{name}”已经启动，开始方式、对照组、目标、分层和再次进入的规则不能再修改，否则报告会失真。请另存为新的活动{key:omit}",
   too_many_campaign_versions: "活动“{name}”的版本已达上限。请结束它，并另存为新的活动",
-  journey_upgrade_required:
-    "活动“{name}”用到的功能需要先完成并确认升级（需要功能级别 {needed}，当前为 {level}）",
   edit_beyond_author: "活动以启动人“{author}”的权限运行，这次修改超出了其权限：{error}",
   edit_above_clearance: "活动“{name}”会用到不存在或无权查看的数据",
 };

@@ -31,7 +31,6 @@ export default {
   because_unreachable: "此人已取消关注，或已删除该员工",
   why_no_task: "未生成跟进任务：{cause}",
   why_no_tag: "未设置该步骤的标签：{cause}",
-  service_needs_upgrade: "请先完成并确认升级，再发送服务通知",
   redacted_by_erasure: "此后有客户数据被删除，错误详情已一并清除。请重新计算该标签",
   purpose_segment_broken:
     "视为拒绝的人群无法计算，请修正该人群，或在隐私设置中改选其他人群{purpose:omit}",

@@ -292,25 +292,6 @@ pub(super) async fn list_inbox(
     Ok(pb::ListInboxResponse { messages })
 }
 
-pub(super) async fn list_contacts(
-    context: &Context,
-    request: pb::ListContactsRequest,
-) -> Result<pb::ListContactsResponse> {
-    let cursor = Some(request.cursor.as_str()).filter(|cursor| !cursor.is_empty());
-    let page = crate::service::delivery::erasure::list_contacts(context, &request.channel, cursor);
-    let page = page.await?;
-    let contacts = page.contacts.into_iter().map(|contact| pb::Contact {
-        added_unix_us: contact.known_added_at(),
-        staff: contact.staff,
-        external_userid: contact.id,
-        unionid: contact.unionid,
-    });
-    Ok(pb::ListContactsResponse {
-        contacts: contacts.collect(),
-        next_cursor: page.next_cursor.unwrap_or_default(),
-    })
-}
-
 pub(super) fn mode(is_sync: bool) -> String {
     if is_sync { "sync" } else { "send" }.to_owned()
 }

@@ -70,7 +70,6 @@ served_by_leader! { ChannelService;
     get_consent(pb::GetConsentRequest) => channels::get_consent;
     list_person_consent(pb::ListPersonConsentRequest) => channels::list_person_consent;
     list_inbox(pb::ListInboxRequest) => channels::list_inbox;
-    list_contacts(pb::ListContactsRequest) => channels::list_contacts;
 }
 
 served_by_leader! { DeliveryService;

@@ -166,7 +166,6 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::DeleteSavedMessageRequest => name;
         delivery::GetConsentRequest => channel oneid;
         delivery::GetReportRequest => delivery campaign;
-        delivery::ListContactsRequest => channel;
         delivery::ListCouponHoldersRequest => pool oneid;
         delivery::ListInboxRequest => channel;
         delivery::ListRepliesRequest => channel oneid;

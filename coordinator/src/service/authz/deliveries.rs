@@ -219,14 +219,7 @@ impl DeliveryAccess<'_> {
     fn authorize_service_messages(&self) -> Result<()> {
         self.context.caller.require(Permission::SendService)?;
         self.context.caller.note("service_messages", true);
-        if self.catalog.level >= Permission::SendService.level() {
-            return Ok(());
-        }
-        let message = message!(
-            "service_needs_upgrade",
-            "service messages require feature level 7: finalize the upgrade first"
-        );
-        Err(Error::new(ErrorKind::Incompatible, message))
+        Ok(())
     }
 
     /// Warns if the default clearance of staff does not cover a campaign that assigns tasks.

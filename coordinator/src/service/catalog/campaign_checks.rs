@@ -19,10 +19,7 @@ use tagma_delivery::{
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::{
-        Context, delivery::LeaderEngine, read::point::check_feature_level,
-        staging::staged::StagedCatalog,
-    },
+    service::{Context, delivery::LeaderEngine, staging::staged::StagedCatalog},
 };
 
 type Problem = tagma_delivery::Error;
@@ -50,9 +47,7 @@ pub(super) fn check_campaigns(
     let mut wrong = Vec::new();
     for spec in campaigns {
         let DeliveryInputs(mut others) = DeliveryInputs::of_campaign(spec);
-        for expr in others.iter().filter_map(|text| parse(text).ok()) {
-            check_feature_level(&expr, catalog.level)?;
-        }
+
         let mut problems = Vec::new();
         for (position, step) in spec.steps.iter().enumerate() {
             let DeliveryInputs(own) = DeliveryInputs::of_step(spec, step);

@@ -5,7 +5,7 @@ use tagma_channels::SecretValues;
 use tagma_core::{
     ErrorKind, LogIndex, Message,
     access::Permission,
-    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog},
+    catalog::{ApplyDocuments, Catalog},
     document::{KeyChange, OpaqueDocument},
     message,
     schema::{Name, TableKind, TableSchema},
@@ -134,12 +134,6 @@ pub(super) fn check_change(
         return conflict(message!(
             "tombstones_delete_level",
             "can have `tombstones_delete` only after every node is upgraded"
-        ));
-    }
-    if new.never_compares() && catalog.level < BUSINESS_EVENTS_LEVEL {
-        return conflict(message!(
-            "compare_never_level",
-            "can have `compare: never` only after every node is upgraded"
         ));
     }
     if others.iter().any(|other| other.name == *name) {

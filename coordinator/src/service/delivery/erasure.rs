@@ -2,14 +2,12 @@
 
 use std::collections::HashMap;
 
-use tagma_channels::ContactPage;
 use tagma_core::{LogIndex, OneId, catalog::PurgeProgress};
 use tagma_delivery::UnreachableSet;
-use tagma_journal::{IdentifierScanner, SuppressionFilter};
 use tagma_privacy::SetSearch;
 
 use super::LeaderEngine;
-use crate::{clock::now_micros, error::Result, service::Context};
+use crate::{error::Result, service::Context};
 
 /// Removes what deliveries, campaigns and tasks store about the people erased up to `through`.
 ///
@@ -62,33 +60,6 @@ pub(in crate::service) async fn set_search(
         channels: sets.channels(),
         recipients: Box::pin(async move { Ok(engine.set_recipients(&sets, &people).await?) }),
     })
-}
-
-/// A page of a channel's contacts, without those whose ID an erasure suppresses.
-///
-/// # Errors
-/// Those of the channel.
-pub(crate) async fn list_contacts(
-    context: &Context,
-    channel: &str,
-    cursor: Option<&str>,
-) -> Result<ContactPage> {
-    let engine = LeaderEngine::get(context).await?;
-    let mut page = engine.list_contacts(channel, cursor).await?;
-    let catalog = context.catalog();
-    context.directory.reached_soon(catalog.applied).await?;
-    let map = context.directory.snapshot();
-    if map.has_suppressions() {
-        let scanner = IdentifierScanner::new(&catalog.identifiers, context.directory.key());
-        let filter = SuppressionFilter::new(&map, now_micros());
-        for contact in std::mem::take(&mut page.contacts) {
-            let ids = [contact.id.as_str(), contact.unionid.as_str()];
-            if !filter.blocks_values(&scanner, &ids, contact.known_added_at())? {
-                page.contacts.push(contact);
-            }
-        }
-    }
-    Ok(page)
 }
 
 /// The export of a person's `consent`, `messages`, `tasks` and `channels`, regardless of the

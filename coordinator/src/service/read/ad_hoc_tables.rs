@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, time::Duration};
 
 use tagma_core::{
     Message, ToMessage,
-    catalog::BUSINESS_EVENTS_LEVEL,
     job::Workload,
     schema::TableSchema,
     segment::{Expr, SegmentDefinition},
@@ -122,16 +121,13 @@ impl SqlSnapshot {
 }
 
 /// The SQL tables of the saved segments that the caller may see; with `text`, only those that it
-/// mentions. A table or view of the same name hides one. There are none below the feature level
-/// from which workers can fill them.
+/// mentions. A table or view of the same name hides one.
 fn segment_tables<'p>(
     point: &'p ReadPoint,
     text: Option<&str>,
 ) -> Vec<(TableSchema, &'p SegmentDefinition)> {
     let catalog = &point.catalog;
-    if point.whole.level < BUSINESS_EVENTS_LEVEL {
-        return Vec::new();
-    }
+
     let tables = catalog.segments.keys().filter_map(|name| {
         if text.is_some_and(|text| !text.contains(name.as_str())) {
             return None;

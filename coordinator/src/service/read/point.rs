@@ -7,8 +7,8 @@ use std::{
 };
 
 use tagma_core::{
-    AsOf, Diagnostic, ErrorKind, LogIndex,
-    catalog::{ANALYSIS_LEVEL, Catalog, DataObject},
+    AsOf, ErrorKind, LogIndex,
+    catalog::{Catalog, DataObject},
     job::ShardPlan,
     schema::TableSchema,
     segment::{
@@ -164,9 +164,6 @@ impl ReadPoint {
     /// Binds each expression in its own name scope, together with the caller's row scope. The row
     /// scope uses the current time and segment definitions, so that a request cannot widen it.
     pub(in crate::service) fn bind_each(&self, exprs: &[(&Expr, &dyn Scope)]) -> Result<Bound> {
-        for (expr, _) in exprs {
-            check_feature_level(expr, self.whole.level)?;
-        }
         let expr = self.caller.row_scope().map(parse).transpose();
         let expr = expr.map_err(|_| refused(&BindError::RowScope))?;
         let names = CatalogScope::new(&self.whole, self.index, &self.cluster_zone);
@@ -313,23 +310,6 @@ impl ReadPoint {
     }
 }
 
-/// Rejects a funnel across tables while the cluster's feature `level` admits nodes that cannot
-/// parse it. They could neither run a delivery or campaign that has one, nor tell who may see it.
-///
-/// # Errors
-/// Incompatible.
-pub(in crate::service) fn check_feature_level(expr: &Expr, level: u32) -> Result<()> {
-    if level >= ANALYSIS_LEVEL || !expr.has_funnel_across_tables() {
-        return Ok(());
-    }
-    let message = format!(
-        "a funnel across tables requires feature level {ANALYSIS_LEVEL}, and the cluster is at \
-         level {level}: upgrade all nodes first"
-    );
-    let diagnostic = Diagnostic::new("upgrade_required");
-    Err(Error::new(ErrorKind::Incompatible, message).with_diagnostic(diagnostic))
-}
-
 pub(super) fn shard_plan(bound: &Bound) -> ShardPlan {
     ShardPlan {
         predicates: bound.predicates.clone(),
@@ -360,19 +340,6 @@ fn refused(error: &BindError) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_funnel_across_tables_waits_for_the_upgrade() {
-        let problem = |step: &str, level: u32| {
-            let text = format!("funnel_step(60, orders, amount > 1, {step}) = 2");
-            let checked = check_feature_level(&parse(&text).expect("valid"), level);
-            checked.err().map(|error| error.kind())
-        };
-        let other = "EXISTS (SELECT 1 FROM visits)";
-        assert_eq!(problem(other, 5), Some(ErrorKind::Incompatible));
-        assert_eq!(problem(other, 6), None);
-        assert_eq!(problem("amount > 2", 5), None);
-    }
 
     #[test]
     fn now_is_the_time_of_an_index_that_is_asked_for() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{ErrorKind, Message, catalog::BUSINESS_EVENTS_LEVEL, message};
+use tagma_core::{ErrorKind, Message, message};
 
 use crate::{Error, Host, Result, channel, codec::to_json, inputs::DeliveryInputs};
 
@@ -236,9 +236,6 @@ pub(crate) fn content_id(json: &str) -> String {
 
 /// The end of a content ID: a hash of the tags, lists, events and channels that a document uses.
 pub(crate) fn inputs_id(host: &dyn Host, inputs: &DeliveryInputs, channels: &[&str]) -> String {
-    if host.feature_level() < BUSINESS_EVENTS_LEVEL {
-        return String::new();
-    }
     let read = inputs
         .0
         .iter()

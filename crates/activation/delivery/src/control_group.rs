@@ -7,7 +7,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     OneId,
-    catalog::{BUSINESS_EVENTS_LEVEL, Catalog, Expected},
+    catalog::{Catalog, Expected},
     message,
     segment::{bucket_lots, lot},
 };
@@ -140,7 +140,7 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn set_control_group(&self, percent: f64) -> Result<()> {
         let percent = rounded_share(percent)?;
-        self.require_level(BUSINESS_EVENTS_LEVEL, "a control group")?;
+
         let _serial = self.changing.lock().await;
         if self.control_group()?.map_or(0.0, |group| group.percent) == percent {
             return Ok(());

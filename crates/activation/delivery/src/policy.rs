@@ -97,11 +97,7 @@ impl Engine {
         mut policy: DeliveryPolicy,
         revision: Option<u64>,
     ) -> Result<()> {
-        self.require_journeys_level("a delivery policy")?;
         policy.validate()?;
-        if policy.strict {
-            self.require_level(tagma_core::catalog::BUSINESS_EVENTS_LEVEL, "`strict`")?;
-        }
         policy.exempt_channels.sort();
         policy.exempt_channels.dedup();
         // A deleted channel may stay exempt, so that its messages do not start to count.

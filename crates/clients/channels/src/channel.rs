@@ -5,9 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tagma_core::id::OneId;
 
-use crate::{
-    Callback, CallbackReply, ChannelError, Content, VariableLimit, contact_source::ContactRecord,
-};
+use crate::{Callback, CallbackReply, ChannelError, Content, VariableLimit};
 
 /// A client of one outside service. Every call ends by itself, after a timeout at the latest.
 ///
@@ -131,11 +129,6 @@ pub trait Channel: Send + Sync {
     /// The WeCom app that can show the chat sidebar, if this channel has one.
     fn wecom_app(&self) -> Option<&crate::WecomApp> {
         None
-    }
-
-    /// Lists one page of WeCom contacts. `cursor` is the previous page's `next_cursor`.
-    async fn list_contacts(&self, _cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-        Err(ChannelError::unsupported("listing contacts"))
     }
 }
 
@@ -321,13 +314,4 @@ pub struct SyncSummary {
     pub time_us: i64,
     /// Number of members.
     pub members: u64,
-}
-
-/// One page of contacts. It may be empty although more follow.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ContactPage {
-    /// The contacts.
-    pub contacts: Vec<ContactRecord>,
-    /// The cursor of the next page. `None` on the last page.
-    pub next_cursor: Option<String>,
 }

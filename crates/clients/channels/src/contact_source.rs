@@ -73,11 +73,6 @@ pub struct ContactRecord {
 }
 
 impl ContactRecord {
-    /// `added_at`, unless the service has omitted it.
-    pub fn known_added_at(&self) -> Option<i64> {
-        (self.added_at != 0).then_some(self.added_at)
-    }
-
     /// Whether an admin assigned the customer to this staff member.
     pub fn is_transferred(&self) -> bool {
         self.add_way == "202"

@@ -49,8 +49,8 @@ mod wecom;
 
 pub use callback::{Callback, CallbackEvent, CallbackReply, ReceiptTarget};
 pub use channel::{
-    Batch, Channel, ContactPage, ErasureFilter, Limits, Member, Message, Rate, SendOptions, Sent,
-    SetChange, SetChanged, Status, SyncSummary,
+    Batch, Channel, ErasureFilter, Limits, Member, Message, Rate, SendOptions, Sent, SetChange,
+    SetChanged, Status, SyncSummary,
 };
 pub use content::Content;
 pub use environment::Environment;

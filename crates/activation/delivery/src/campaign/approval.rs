@@ -31,8 +31,7 @@ use crate::{
 /// The number of clock hours whose entries count together.
 const WINDOW_HOURS: i64 = 24;
 
-/// The part of a campaign's state that concerns approval. It is empty without a delivery policy,
-/// and so below `JOURNEYS_LEVEL`.
+/// The part of a campaign's state that concerns approval. It is empty without a delivery policy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Approvals {

@@ -4,11 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, Message,
-    catalog::{
-        BUSINESS_EVENTS_LEVEL, Creator, Expected, JOURNEYS_LEVEL, Record, RecordChange,
-        SAFE_DEFAULTS_LEVEL,
-    },
+    Message,
+    catalog::{Creator, Expected, Record, RecordChange, SAFE_DEFAULTS_LEVEL},
     message,
 };
 
@@ -125,18 +122,6 @@ pub fn stage_delete<'a>(
         .stage_delete(name)
 }
 
-fn upgrade_required(name: &str, level: u32) -> Error {
-    let message = message!(
-        "journey_upgrade_required",
-        "campaign `{name}` needs feature level {needed} for its new keys, or to be edited after \
-         its start, and the cluster is at level {level}: finalize the upgrade",
-        name,
-        needed = JOURNEYS_LEVEL,
-        level
-    );
-    Error::new(ErrorKind::Incompatible, message)
-}
-
 fn by_name<'a>(
     records: impl IntoIterator<Item = (&'a String, &'a Record)>,
 ) -> BTreeMap<&'a str, CampaignRecords> {
@@ -195,12 +180,6 @@ impl CampaignRecords {
         let saved: Option<Document> = self.document.as_ref().map(from_record).transpose()?;
         let run = self.decode_run()?;
         let is_edit = run.is_some() && saved.as_ref().is_some_and(|old| spec.is_edit_of(&old.spec));
-        if saver.level < JOURNEYS_LEVEL && (is_edit || spec.needs_journeys_level()) {
-            return Err(upgrade_required(&spec.name, saver.level));
-        }
-        if let Some(key) = spec.steps.iter().find_map(|step| step.lateness_key()) {
-            Error::require_level(key, BUSINESS_EVENTS_LEVEL, saver.level)?;
-        }
         if spec
             .steps
             .iter()
@@ -217,15 +196,6 @@ impl CampaignRecords {
         {
             let needed = tagma_core::catalog::accounts::STAFF_LEVEL;
             Error::require_level("for_store", needed, saver.level)?;
-        }
-        let needed = tagma_core::catalog::BUSINESS_EVENTS_LEVEL;
-        if saver.level < needed && spec.needs_tied_entries() {
-            let message = message!(
-                "tied_entries_upgrade_required",
-                "`cancel` and `wait_until.event` need feature level {needed}: finalize the upgrade",
-                needed
-            );
-            return Err(Error::new(ErrorKind::Incompatible, message));
         }
         let mut edit = match &run {
             None => CampaignEdit {

@@ -107,7 +107,7 @@ impl Runner {
         let mut change = None;
         let after = run.waves.audience_position.as_deref();
         let mut position = after.map(str::to_owned);
-        if is_scheduled && self.has_guards_level() {
+        if is_scheduled {
             let (found, current) = host.input_change(audience, after).await?;
             change = found;
             position = Some(current);
@@ -386,7 +386,8 @@ impl Runner {
     pub(super) async fn add_members(&self, people: Vec<Newcomer>) -> Result<Changes> {
         let mut changes = Changes::at(self.now());
         let assignments = self.assign_groups(&oneids(&people)).await?;
-        let (layers, stores_draws) = (&self.roster.layers, self.has_guards_level());
+        let layers = &self.roster.layers;
+        let stores_draws = self.engine.host.feature_level() >= tagma_core::catalog::GUARDS_LEVEL;
         let mut new_layers = HashSet::new();
         let mut states = HashSet::new();
         for (newcomer, assignment) in people.into_iter().zip(assignments) {

@@ -159,7 +159,7 @@ impl Engine {
     /// `Conflict` if the campaign is a draft, has ended, or has an edit that awaits approval.
     #[tagma_macros::boxed]
     pub async fn move_to_current_version(&self, name: &str) -> Result<CampaignInfo> {
-        self.require_level(MOVES_LEVEL, "moving people to another version")?;
+        Error::require_level("campaign move", MOVES_LEVEL, self.host.feature_level())?;
         self.adopt_edit(name).await?;
         let unmovable = self.count_unmovable(name).await?;
         for attempt in 1.. {

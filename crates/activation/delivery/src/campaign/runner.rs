@@ -8,7 +8,7 @@ use std::{
 
 use tagma_core::{
     ErrorKind, LogIndex, OneId, ToMessage,
-    catalog::{GUARDS_LEVEL, Record, RecordChange},
+    catalog::{Record, RecordChange},
     message,
 };
 use tokio::{
@@ -251,11 +251,6 @@ impl Runner {
         self.engine.host.now().max(self.run.started_at)
     }
 
-    /// Whether state that version 0.2.0 does not know may be stored.
-    pub(super) fn has_guards_level(&self) -> bool {
-        self.engine.host.feature_level() >= GUARDS_LEVEL
-    }
-
     async fn drive(mut self) {
         let task = format!("campaign {}", self.run.spec.name);
         loop {
@@ -310,16 +305,10 @@ impl Runner {
             return Ok(Some(OUTCOME_DELAY));
         }
         self.check_first_audience().await?;
-        // A wave that waits for the cluster's upgrade must not stop the members.
-        let entered = match self.enter().await {
-            Err(error) if self.has_guards_level() || error.kind() != ErrorKind::Unavailable => {
-                return Err(error);
-            }
-            other => other,
-        };
+        self.enter().await?;
         self.watch_events().await?;
         while self.advance().await? {}
-        entered?;
+
         if self.sweep_dates().await? {
             return Ok(Some(Duration::ZERO));
         } else if self.run.spec.event_start().is_some() {

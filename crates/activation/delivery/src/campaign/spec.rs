@@ -356,20 +356,6 @@ impl CampaignSpec {
         start.into_iter().chain(awaited).collect()
     }
 
-    /// Whether a node below `JOURNEYS_LEVEL` would reject or misread the document.
-    pub(super) fn needs_journeys_level(&self) -> bool {
-        self.event_start().is_some()
-            || self.steps.iter().any(Step::has_journey_keys)
-            || !self.inputs().is_empty()
-    }
-
-    /// Whether it has keys that need entries to be tied to their rows.
-    pub(super) fn needs_tied_entries(&self) -> bool {
-        self.event_start()
-            .is_some_and(|start| start.cancel.is_some())
-            || self.steps.iter().any(|step| step.date_column().is_some())
-    }
-
     /// The channels of all steps and fallbacks.
     pub fn channels(&self) -> Vec<&str> {
         let messages = self.steps.iter().flat_map(Step::messages);

@@ -78,7 +78,7 @@ pub(crate) struct Run {
     /// The position in the standing segment up to which people have entered.
     pub(crate) position: Option<String>,
     pub(crate) entered: u64,
-    /// How many rows were too old to start an entry. Needs `BUSINESS_EVENTS_LEVEL`.
+    /// How many rows were too old to start an entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) too_old: Option<u64>,
     /// By the number of a step: how many people are at it.
@@ -210,14 +210,12 @@ struct StoredMember {
     /// Needs `GUARDS_LEVEL`.
     #[serde(default)]
     draws: Box<[OneId]>,
-    /// This field and the following ones need `JOURNEYS_LEVEL`.
     #[serde(default = "first_version")]
     version: u16,
     #[serde(default)]
     path: u64,
     #[serde(default)]
     event: EntryEvent,
-    /// Needs `BUSINESS_EVENTS_LEVEL`.
     #[serde(default)]
     tie: Tie,
     /// Needs `MOVES_LEVEL`.

@@ -231,14 +231,6 @@ impl SetTag {
 }
 
 impl Step {
-    /// `expires` or `catch_up`, if the step has one. Version 0.3 knows neither.
-    pub(super) fn lateness_key(&self) -> Option<&'static str> {
-        if self.messages().any(|message| message.expires.is_some()) {
-            return Some("expires");
-        }
-        self.wait_for.as_ref()?.catch_up.map(|_| "catch_up")
-    }
-
     /// The key that says what the step does, such as `send`.
     pub fn kind(&self) -> &'static str {
         self.kinds().next().unwrap_or_default()
@@ -286,12 +278,6 @@ impl Step {
     /// The column of the starting event whose date the step waits for.
     pub(super) fn date_column(&self) -> Option<String> {
         self.wait_until.as_ref()?.event.clone()
-    }
-
-    /// Whether it has a key that version 0.2.0 does not know.
-    pub(super) fn has_journey_keys(&self) -> bool {
-        let is_old_kind = ["send", "wait", "condition", "task", "alert"].contains(&self.kind());
-        !is_old_kind || self.id.is_some() || self.next.is_some() || !self.title.is_empty()
     }
 
     /// Removes the texts of its messages and of its task.

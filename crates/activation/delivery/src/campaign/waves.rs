@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, Message, OneId,
+    Message, OneId,
     catalog::{Expected, RecordChange},
     message,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
@@ -41,7 +41,7 @@ pub(super) const SMALL_BATCH_MAX: u64 = 10;
 /// The lowest limit for a batch that has both ordinary entries and those of an input change.
 const MIXED_LIMIT_MIN: u64 = 100;
 
-/// The part of a campaign's state that concerns waves. It needs `GUARDS_LEVEL` unless it is empty.
+/// The part of a campaign's state that concerns waves.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Waves {
@@ -72,7 +72,7 @@ pub(super) struct HeldWave {
 #[serde(untagged)]
 pub(super) enum HeldEntry {
     Person(OneId),
-    /// The person, the hash of the key, and the time of an event. Needs `JOURNEYS_LEVEL`.
+    /// The person, the hash of the key, and the time of an event.
     Event(OneId, u64, i64),
 }
 
@@ -276,13 +276,6 @@ impl Runner {
         people: &[Newcomer],
         cause: WaveCause,
     ) -> Result<()> {
-        if !self.has_guards_level() {
-            let message = message!(
-                "upgrade_required",
-                "an unusual wave of entries waits until the cluster's upgrade is complete"
-            );
-            return Err(Error::new(ErrorKind::Unavailable, message));
-        }
         let (host, now) = (self.engine.host.clone(), self.now());
         let held = self.held_people().await?;
         let known: HashSet<_> = held.items().iter().map(HeldEntry::identity).collect();

@@ -7,10 +7,7 @@ use std::collections::BTreeSet;
 use futures::future::try_join_all;
 use serde_json::Value as Json;
 use tagma_channels::{CallbackEvent, DEFAULT_TAG_GROUP, Status};
-use tagma_core::{
-    ErrorKind, OneId,
-    catalog::{BUSINESS_EVENTS_LEVEL, SAFE_DEFAULTS_LEVEL},
-};
+use tagma_core::{ErrorKind, OneId, catalog::SAFE_DEFAULTS_LEVEL};
 
 use super::OpenChannel;
 use crate::{
@@ -252,9 +249,7 @@ impl Engine {
                 match notice {
                     Notice::Bounce => own.suppress(address, SuppressionCause::Bounce, now),
                     Notice::Complaint => own.suppress(address, SuppressionCause::Complaint, now),
-                    Notice::Failure if host.feature_level() >= BUSINESS_EVENTS_LEVEL => {
-                        own.count_failure(address, now);
-                    }
+                    Notice::Failure => own.count_failure(address, now),
                     _ => {}
                 }
             }

@@ -1,7 +1,7 @@
 //! The records of channel documents, `channel/NAME`, and the operations on them.
 
 use serde::{Deserialize, Serialize};
-use tagma_channels::{ContactPage, Mode, SecretValues};
+use tagma_channels::{Mode, SecretValues};
 use tagma_core::{
     LogIndex, Message,
     catalog::{Expected, Record, RecordChange, STORED_SECRET},
@@ -275,13 +275,5 @@ impl Engine {
         self.host.commit(changes).await?;
         self.close_channel(name);
         Ok(())
-    }
-
-    /// A page of a WeCom channel's contacts.
-    #[tagma_macros::boxed]
-    pub async fn list_contacts(&self, name: &str, cursor: Option<&str>) -> Result<ContactPage> {
-        let channel = self.open_channel(name)?;
-        channel.check_hold()?;
-        Ok(channel.client.list_contacts(cursor).await?)
     }
 }

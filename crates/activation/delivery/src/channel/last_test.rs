@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
-    catalog::{ANALYSIS_LEVEL, Expected, RecordChange},
+    catalog::{Expected, RecordChange},
 };
 
 use crate::{ChannelView, Engine, Result, codec};
@@ -41,7 +41,7 @@ impl Engine {
         let _serial = self.changing.lock().await;
         let is_current = self.channel_view(name)?.revision == revision;
         let change = match problem.clone().filter(|_| is_current) {
-            Some(problem) if self.host.feature_level() >= ANALYSIS_LEVEL => {
+            Some(problem) => {
                 let failed = FailedTest {
                     time: self.host.now(),
                     problem,

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use tagma_channels::{PageSignature, WecomApp};
 use tagma_core::{
-    catalog::{BUSINESS_EVENTS_LEVEL, Expected, RecordChange, accounts::STAFF_LEVEL},
+    catalog::{Expected, RecordChange, accounts::STAFF_LEVEL},
     message,
 };
 
@@ -97,7 +97,6 @@ impl Engine {
     /// WeCom offers only once it has verified a domain.
     #[tagma_macros::boxed]
     pub async fn save_sidebar(&self, settings: SidebarSettings) -> Result<String> {
-        Error::require_level("sidebar", BUSINESS_EVENTS_LEVEL, self.host.feature_level())?;
         if settings.linked_only {
             Error::require_level("linked_only", STAFF_LEVEL, self.host.feature_level())?;
         }

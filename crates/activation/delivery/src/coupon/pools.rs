@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tagma_core::{
     ErrorKind,
-    catalog::{Expected, JOURNEYS_LEVEL},
+    catalog::Expected,
     message,
     schema::Name,
     time::{parse_date, print_date},
@@ -92,28 +92,6 @@ pub(super) fn parse_last_day(expires: Option<&str>) -> Result<Option<i32>> {
 }
 
 impl Engine {
-    /// Rejects `what` until all nodes understand it.
-    pub(crate) fn require_journeys_level(&self, what: &str) -> Result<()> {
-        self.require_level(JOURNEYS_LEVEL, what)
-    }
-
-    /// Rejects `what` below the feature level `needed`.
-    pub(crate) fn require_level(&self, needed: u32, what: &str) -> Result<()> {
-        let level = self.host.feature_level();
-        if level >= needed {
-            return Ok(());
-        }
-        let message = message!(
-            "upgrade_required",
-            "{field} needs feature level {needed}, and the cluster is at level {level}: finalize \
-             the upgrade first",
-            field = what,
-            needed,
-            level
-        );
-        Err(Error::new(ErrorKind::Incompatible, message))
-    }
-
     /// All pools, by name.
     pub fn coupon_pools(&self) -> Result<Vec<CouponPool>> {
         let pools = StoredPool::all(&*self.host)?.into_iter();
@@ -171,7 +149,6 @@ impl Engine {
         name: &str,
         title: &str,
     ) -> Result<CouponPool> {
-        self.require_journeys_level("a coupon pool")?;
         let name = Name::new(name).map_err(|error| {
             Error::invalid(message!(
                 "coupon_pool_name",

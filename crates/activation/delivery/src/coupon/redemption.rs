@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
-use tagma_core::{ErrorKind, OneId, catalog::BUSINESS_EVENTS_LEVEL, time::MICROS_PER_DAY};
+use tagma_core::{ErrorKind, OneId, time::MICROS_PER_DAY};
 
 use super::{CouponPool, HolderQuery, holders::PAGE_MAX, record::StoredPool};
 use crate::{
@@ -59,7 +59,6 @@ impl Engine {
         name: &str,
         value: Option<CouponValue>,
     ) -> Result<CouponPool> {
-        self.require_level(BUSINESS_EVENTS_LEVEL, "the value of a coupon")?;
         if let Some(value) = &value {
             drop(
                 self.host

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tagma_channels::Mode;
 use tagma_core::{
     ErrorKind, OneId,
-    catalog::{BUSINESS_EVENTS_LEVEL, Expected, GUARDS_LEVEL, RecordChange, SAFE_DEFAULTS_LEVEL},
+    catalog::{Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
     message,
 };
 
@@ -27,12 +27,6 @@ use crate::{
 /// personalization reaches the receiver.
 const TAG_SYNC_SECONDS: u32 = 300;
 const SET_NAME_BYTES_MAX: usize = 128;
-/// The kinds and content fields that a leader below [`GUARDS_LEVEL`] could not send.
-const GUARDS_LEVEL_CONTENT: [(&str, &str); 3] = [
-    ("jpush", "android_intent"),
-    ("jpush", "hmos_intent"),
-    ("aliyun_sms", "template_text"),
-];
 
 /// Random without a `request_id`.
 fn delivery_id(author: &str, request_id: &str) -> String {
@@ -44,31 +38,17 @@ fn delivery_id(author: &str, request_id: &str) -> String {
 }
 
 impl Engine {
-    fn check_content_level(&self, kind: &str, spec: &DeliverySpec) -> Result<()> {
-        let level = self.host.feature_level();
-        for (own_kind, field) in GUARDS_LEVEL_CONTENT {
-            let variants = spec.variants.iter().map(|variant| &variant.content);
-            let mut contents = variants.chain([&spec.content]);
-            if kind == own_kind && contents.any(|content| content.contains_key(field)) {
-                Error::require_level(field, GUARDS_LEVEL, level)?;
-            }
-        }
-        Ok(())
-    }
-
     /// Checks a delivery against its channel, without reading people.
     pub(crate) fn check_spec(&self, spec: &DeliverySpec) -> Result<Arc<OpenChannel>> {
         spec.validate()?;
         spec.check_templates()?;
         self.check_inputs(spec)?;
-        if spec.expires.is_some() {
-            Error::require_level("expires", BUSINESS_EVENTS_LEVEL, self.host.feature_level())?;
-        }
+
         if spec.topic.is_some() {
             Error::require_level("topic", SAFE_DEFAULTS_LEVEL, self.host.feature_level())?;
         }
         let channel = self.open_channel(&spec.channel)?;
-        self.check_content_level(channel.kind.name, spec)?;
+
         self.check_synced_tags(&channel, spec)?;
         let has_message = !spec.content.is_empty() || !spec.variants.is_empty();
         let has_report = spec.layer.is_some() || spec.holdout.is_some() || spec.goal.is_some();
@@ -119,17 +99,11 @@ impl Engine {
             Mode::Sync => sync::fields(&channel, &spec.synced_tags),
         };
         drop(self.host.scan(author, &spec.audience, &fields).await?);
-        if spec.skip_converted == Some(true) {
-            self.require_level(
-                tagma_core::catalog::BUSINESS_EVENTS_LEVEL,
-                "`skip_converted`",
-            )?;
-            if spec.goal.is_none() {
-                return Err(Error::invalid(message!(
-                    "skip_needs_goal",
-                    "`skip_converted` requires a `goal`"
-                )));
-            }
+        if spec.skip_converted == Some(true) && spec.goal.is_none() {
+            return Err(Error::invalid(message!(
+                "skip_needs_goal",
+                "`skip_converted` requires a `goal`"
+            )));
         }
         if let Some(goal) = &spec.goal {
             let now = self.host.now();

@@ -6,9 +6,7 @@
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    Message,
-    catalog::BUSINESS_EVENTS_LEVEL,
-    message,
+    Message, message,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, print_timestamp},
 };
 
@@ -24,7 +22,7 @@ use crate::{
 /// How far `send_at` may be in the past. An earlier time is more likely a mistake than a delay.
 const LATENESS_MAX: i64 = 300 * MICROS_PER_SECOND;
 
-/// The part of a header that delays the first message. Needs `JOURNEYS_LEVEL` unless it is empty.
+/// The part of a header that delays the first message.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct StartRules {
@@ -77,8 +75,7 @@ pub(crate) const FAILED_TAG: &str = "audience_tag_failed";
 impl Engine {
     /// Why the user must decide whether to take this audience, if the user must.
     pub(crate) fn failed_tag_problem(&self, audience: &str) -> Option<Message> {
-        let may_store = self.host.feature_level() >= BUSINESS_EVENTS_LEVEL;
-        let tag = self.host.failed_tag(audience).filter(|_| may_store)?;
+        let tag = self.host.failed_tag(audience)?;
         Some(message!(
             "audience_tag_failed",
             "the last run of tag `{tag}` failed: correct it and resume, or resume now to use its \
@@ -111,7 +108,7 @@ impl Engine {
         let Some(time) = spec.send_time(self.host.zone())? else {
             return Ok(None);
         };
-        self.require_journeys_level("`send_at`")?;
+
         if time >= self.host.now() - LATENESS_MAX {
             return Ok(Some(time));
         }
@@ -175,9 +172,7 @@ impl Engine {
                 limit
             )));
         }
-        // Below that level there is no `send_at`, so the audience is frozen right after this check.
-        let may_store = self.require_journeys_level("a maximum audience").is_ok();
-        rules.max_audience = max_audience.filter(|_| may_store);
+        rules.max_audience = max_audience;
         rules.check_size(people, limit, &self.send_content(header));
         Ok(rules)
     }
@@ -248,10 +243,7 @@ impl Engine {
         let rules = &mut header.start;
         let limit = self.delivery_policy()?.approve_above;
         rules.check_size(people, limit, content);
-        if limit.is_some()
-            && !rules.awaits_approval()
-            && self.host.feature_level() >= BUSINESS_EVENTS_LEVEL
-        {
+        if limit.is_some() && !rules.awaits_approval() {
             rules.check_size(people, self.unapproved_limit(&header.author, id)?, content);
             rules.exceeds_in_sum = rules.awaits_approval();
             let is_unapproved = !rules.exceeds_in_sum && rules.decision.is_none();

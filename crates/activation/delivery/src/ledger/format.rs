@@ -13,7 +13,7 @@
 //! | 6 | Number of the variant, from 1; or 0 |
 //! | 7 | Number of retries |
 //! | 8 | Whether the message is in flight |
-//! | 9 | Its [`Cost`], only if the channel had a price. Needs `JOURNEYS_LEVEL`. |
+//! | 9 | Its [`Cost`], only if the channel had a price. |
 
 use serde::{Deserialize, Serialize};
 use tagma_core::OneId;
@@ -162,10 +162,10 @@ pub(super) struct Delta {
     pub(super) entries: Vec<(u32, Entry)>,
     /// Batches by time. Nil removes one.
     pub(super) batches: Vec<(i64, Option<SentBatch>)>,
-    /// The coupon codes of `entries`. Needs `JOURNEYS_LEVEL`.
+    /// The coupon codes of `entries`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) codes: StoredCodes,
-    /// The short links of `entries`. Needs `BUSINESS_EVENTS_LEVEL`.
+    /// The short links of `entries`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) links: Vec<StoredLink>,
 }

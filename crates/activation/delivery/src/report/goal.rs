@@ -1,6 +1,6 @@
 //! The goal that users have chosen for a report, in place of that of its send or campaign.
 
-use tagma_core::catalog::{BUSINESS_EVENTS_LEVEL, Expected};
+use tagma_core::catalog::Expected;
 
 use crate::{Engine, Result, campaign::state::REPORT_GOAL_PREFIX, codec, spec::Goal};
 
@@ -26,7 +26,6 @@ impl Engine {
     /// Stores the choice, or removes it.
     #[tagma_macros::boxed]
     pub async fn set_report_goal(&self, author: &str, id: &str, goal: Option<Goal>) -> Result<()> {
-        self.require_level(BUSINESS_EVENTS_LEVEL, "another goal for a report")?;
         let key = format!("{REPORT_GOAL_PREFIX}{id}");
         let change = if let Some(goal) = &goal {
             self.check_report_goal(author, goal).await?;

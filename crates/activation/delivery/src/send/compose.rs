@@ -6,11 +6,7 @@ use std::{
 };
 
 use tagma_channels::{ContentTemplate, Rendered, TemplateInputs, issues_coupons};
-use tagma_core::{
-    OneId, Value,
-    catalog::{BUSINESS_EVENTS_LEVEL, Purpose},
-    message,
-};
+use tagma_core::{OneId, Value, catalog::Purpose, message};
 
 use super::values::{PerMessage, Values};
 use crate::{
@@ -136,8 +132,10 @@ impl Composer {
         Ok(Self {
             pools,
             tracked_links: TrackedLinks::new(host, id, &inputs.links, channel.kind)?,
-            shortens_links: host.feature_level() >= BUSINESS_EVENTS_LEVEL
-                && tagma_channels::Sms::is_sent_by(channel.kind, &channel.document.settings),
+            shortens_links: tagma_channels::Sms::is_sent_by(
+                channel.kind,
+                &channel.document.settings,
+            ),
             sample_codes: inputs.coupons.iter().map(sample).collect(),
             inputs,
             is_marketing: spec.purpose().is_marketing(),

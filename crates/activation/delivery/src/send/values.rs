@@ -3,7 +3,7 @@
 use tagma_channels::{
     ContentTemplate, EventProperties, LinkBuilder, MessageValues, TemplateInputs,
 };
-use tagma_core::{Value, catalog::BUSINESS_EVENTS_LEVEL, message};
+use tagma_core::{Value, message};
 
 use super::Composer;
 use crate::{Engine, Error, Result, link::LinkParameters, spec::DeliverySpec};
@@ -83,17 +83,9 @@ impl DeliverySpec {
 }
 
 impl Engine {
-    /// Checks that all nodes can render a message, and that its coupon pools exist.
+    /// Checks that a message's coupon pools exist.
     pub(crate) fn check_inputs(&self, spec: &DeliverySpec) -> Result<()> {
         let inputs = spec.inputs();
-        if !inputs.is_empty() {
-            self.require_journeys_level("a message with a coupon, a link or an event's property")?;
-        }
-        for (_, source) in spec.templates() {
-            if ContentTemplate::has_labels(source) {
-                self.require_level(BUSINESS_EVENTS_LEVEL, "the filter `label`")?;
-            }
-        }
         let mut pools = inputs.coupons.iter();
         pools.try_for_each(|name| self.coupon_pool(name).map(drop))
     }

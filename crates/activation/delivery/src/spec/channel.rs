@@ -180,25 +180,7 @@ impl ChannelDocument {
         for field in self.kind_info()?.settings_in(&self.settings) {
             Error::require_level(field.name, field.level, level)?;
         }
-        if self.kind_info()?.has_request_template() {
-            Error::require_level(
-                &self.kind,
-                tagma_core::catalog::BUSINESS_EVENTS_LEVEL,
-                level,
-            )?;
-        }
-        if self
-            .quiet_hours
-            .iter()
-            .all(|hours| hours.timezone.is_none())
-        {
-            return Ok(());
-        }
-        Error::require_level(
-            "`timezone`",
-            tagma_core::catalog::BUSINESS_EVENTS_LEVEL,
-            level,
-        )
+        Ok(())
     }
 
     /// The description of its kind.

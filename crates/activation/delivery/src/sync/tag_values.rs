@@ -6,11 +6,7 @@
 use futures::TryStreamExt;
 use serde_json::{Map, Value as Json};
 use tagma_channels::Member;
-use tagma_core::{
-    OneId, Value,
-    catalog::{BUSINESS_EVENTS_LEVEL, Purpose},
-    message,
-};
+use tagma_core::{OneId, Value, catalog::Purpose, message};
 
 use crate::{
     Engine, Error, Field, Host, Person, Preview, Result, channel::OpenChannel, spec::DeliverySpec,
@@ -85,16 +81,13 @@ impl Engine {
         spec: &DeliverySpec,
     ) -> Result<()> {
         let tags = &spec.synced_tags;
-        if !tags.is_empty() {
-            self.require_level(BUSINESS_EVENTS_LEVEL, "a sync of tag values")?;
-            if !channel.kind.syncs_tags() || tags.len() > TAGS_MAX {
-                return Err(Error::invalid(message!(
-                    "unfit_synced_tags",
-                    "`tags` can name up to {limit} tags, and needs a channel of kind `http_sync`, \
-                     `webhook_sync` or `kafka`",
-                    limit = TAGS_MAX
-                )));
-            }
+        if !tags.is_empty() && (!channel.kind.syncs_tags() || tags.len() > TAGS_MAX) {
+            return Err(Error::invalid(message!(
+                "unfit_synced_tags",
+                "`tags` can name up to {limit} tags, and needs a channel of kind `http_sync`, \
+                 `webhook_sync` or `kafka`",
+                limit = TAGS_MAX
+            )));
         }
         if channel.kind.syncs_tags() {
             // Finds a tag that the channel's request needs, and the delivery lacks.

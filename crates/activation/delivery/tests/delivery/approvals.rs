@@ -88,10 +88,6 @@ async fn a_send_freezes_its_audience_at_its_time() {
     assert!(error.unwrap_err().to_string().contains("in the past"));
     let date = r#"{"channel": "main", "send_at": "2027-01-01"}"#;
     assert!(tagma_delivery::spec::DeliverySpec::from_json(date).is_err());
-    cluster.people().feature_level = Some(5);
-    let spec = Cluster::spec(json!({"send_at": "2027-01-01 10:00"}));
-    let error = cluster.engine().create_delivery("ann", spec, "").await;
-    assert_eq!(error.unwrap_err().kind(), ErrorKind::Incompatible);
 }
 
 #[tokio::test(start_paused = true)]

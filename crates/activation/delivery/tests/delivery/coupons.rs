@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use tagma_channels::ChannelError;
 use tagma_core::{
     ErrorKind, Value,
-    catalog::{Expected, JOURNEYS_LEVEL, RETENTION_KEY, RecordChange, RetentionSettings},
+    catalog::{Expected, RETENTION_KEY, RecordChange, RetentionSettings},
 };
 use tagma_delivery::{Action, Consent, DeliveryState, coupon::HolderQuery};
 use tokio::time::sleep;
@@ -384,14 +384,6 @@ async fn bad_input_adds_and_sends_nothing() {
             .await
             .contains("starts on an event")
     );
-    cluster.people().feature_level = Some(JOURNEYS_LEVEL - 1);
-    assert!(
-        create("{{ coupon('gifts') }}")
-            .await
-            .contains("feature level")
-    );
-    let error = engine.create_coupon_pool("", "new", "").await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Incompatible);
 }
 
 #[tokio::test(start_paused = true)]

@@ -354,20 +354,6 @@ async fn a_rollback_that_joins_a_held_peak_is_reported() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wave_that_waits_for_the_upgrade_does_not_stop_the_members() {
-    let cluster = cluster_of(0, 0).await;
-    cluster.people().feature_level = Some(5);
-    let steps = json!([{"wait": "1h"}, {"condition": "false"}]);
-    start(&cluster, json!({"start": {"enters": "s"}, "steps": steps})).await;
-    arrive(&cluster, 0..2).await;
-    set_change(&cluster, Some((WaveCause::Rollback, false)));
-    arrive(&cluster, 10..40).await;
-    cluster.skip(DAY).await;
-    assert_eq!(state(&cluster), (2, None));
-    assert_eq!(rows(&cluster, "exited", "condition"), [0, 1]);
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_single_audience_is_held_only_above_its_own_limit() {
     let cluster = cluster_of(0, 30).await;
     start(&cluster, json!({"confirm_above": 29})).await;
@@ -378,15 +364,13 @@ async fn a_single_audience_is_held_only_above_its_own_limit() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wave_waits_for_the_upgrade_and_survives_crashes() {
+async fn a_wave_survives_crashes() {
     for seed in 0..6 {
         let cluster = cluster_of(seed, 0).await;
-        cluster.people().feature_level = Some(5);
         start(&cluster, triggered()).await;
         set_change(&cluster, Some((WaveCause::Rollback, false)));
         arrive(&cluster, 0..30).await;
-        assert_eq!(state(&cluster), (0, None));
-        cluster.people().feature_level = None;
+
         cluster.state().faults = Faults {
             crashes: 0.02,
             host_errors: 0.05,

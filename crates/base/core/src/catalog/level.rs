@@ -9,7 +9,6 @@ use super::{
     authorship::AUTHORSHIP_LEVEL,
     change_people::{ChangePeople, PeopleOperation},
     command::{ApplyDocuments, Command},
-    readers::DefinitionKind,
     records::RECORDS_LEVEL,
     scaling::ScalingChange,
     tag_reuse::TAG_REUSE_LEVEL,
@@ -268,9 +267,7 @@ impl ApplyDocuments {
             || self.any_expression(Expr::has_funnel_across_tables)
     }
 
-    /// The feature level from which these documents may be proposed. Older versions would ignore
-    /// newer fields, such as templates, column patterns, standing segments, removals and
-    /// sensitivity.
+    /// The feature level from which these documents may be proposed.
     pub fn level(&self) -> u32 {
         let records = self.records.iter().map(|change| change.level());
         let identifiers = self.identifiers.iter().map(|declared| declared.level());
@@ -328,39 +325,7 @@ impl ApplyDocuments {
         if self.author.is_some() || !self.revisions.is_empty() {
             return AUTHORSHIP_LEVEL;
         }
-        let has_views = !self.views.is_empty()
-            || self
-                .removed
-                .iter()
-                .any(|gone| gone.kind == DefinitionKind::View);
-        let has_forms = self.tags.iter().any(|tag| tag.form.is_some());
-        if has_views || has_forms || self.tables.iter().any(|table| !table.labels.is_empty()) {
-            return 2;
-        }
-        if self
-            .tables
-            .iter()
-            .any(|table| !table.sensitivity.is_empty())
-        {
-            return 2;
-        }
-        let rules = self.tags.iter().flat_map(|tag| &tag.rules);
-        let mut exprs = rules
-            .map(|rule| &rule.expr)
-            .chain(self.segments.iter().map(|segment| &segment.expr))
-            .chain(self.templates.iter().map(|template| &template.expr));
-        // Older versions cannot decode these functions.
-        if exprs.any(|expr| expr.uses_calendar_fields()) {
-            return 2;
-        }
-        let mut tables = self.tables.iter();
-        if tables.any(|table| table.add_columns || !table.display_names.is_empty()) {
-            return 2;
-        }
-        let has_patterns = self.tables.iter().any(|table| !table.patterns.is_empty());
-        let stands = self.segments.iter().any(|segment| segment.standing);
-        let removes = !self.removed.is_empty();
-        u32::from(!self.templates.is_empty() || has_patterns || stands || removes)
+        0
     }
 }
 

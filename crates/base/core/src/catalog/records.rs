@@ -6,14 +6,9 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use imbl::{OrdMap, Vector};
-use serde::{Deserialize, Serialize, de::IgnoredAny};
+use serde::{Deserialize, Serialize};
 
-use super::{
-    level::{GOVERNANCE_LEVEL, GUARDS_LEVEL, ROW_CHANGES_LEVEL},
-    objects::ObjectRef,
-    outcome::Refusal,
-    state::Catalog,
-};
+use super::{objects::ObjectRef, outcome::Refusal, state::Catalog};
 use crate::{Diagnostic, error::ErrorKind, id::LogIndex, schema::Name};
 
 /// The feature level from which records, and the permissions for them, may be proposed.
@@ -85,88 +80,6 @@ pub enum ObjectChange {
     Replace(Vec<ObjectRef>),
 }
 
-/// The part of a `channel/NAME` record that decides its feature level. `tagma-delivery` defines the
-/// whole body.
-#[derive(Deserialize)]
-struct ChannelBody {
-    document: ChannelKeys,
-}
-
-/// The keys of a channel document that were added after [`RECORDS_LEVEL`].
-#[derive(Deserialize)]
-struct ChannelKeys {
-    tag_alerts: Option<IgnoredAny>,
-    third_party: Option<IgnoredAny>,
-    cost: Option<IgnoredAny>,
-}
-
-/// The settings of each kind of connector at [`GOVERNANCE_LEVEL`].
-const FIRST_CONNECTOR_SETTINGS: [(&str, &str); 3] = [
-    (
-        "database",
-        "url query cursor delay timeout null_clears resend_changed password tls_ca \
-         tls_certificate tls_key",
-    ),
-    (
-        "kafka",
-        "brokers topic cluster from ignore_unknown skip_deleted tls tls_ca tls_certificate tls_key \
-         sasl_mechanism username password",
-    ),
-    (
-        "bucket",
-        "url access_key_id secret_access_key region endpoint path_style format encoding delimiter \
-         sheet exclude",
-    ),
-];
-
-/// The settings that each kind of channel had before [`GUARDS_LEVEL`], besides `endpoint` and
-/// `timeout_ms`. A kind is matched by the prefix of its name.
-const FIRST_CHANNEL_SETTINGS: [(&str, &str); 13] = [
-    ("sandbox", ""),
-    ("webhook", "url secret idempotent concurrency"),
-    (
-        "email",
-        "host port security username password ca_certificate from reply_to unsubscribe_text",
-    ),
-    (
-        "aliyun_sms",
-        "access_key_id access_key_secret sign_name callback_token",
-    ),
-    ("jpush", "app_key master_secret apns_production"),
-    (
-        "wecom",
-        "corp_id secret agent_id group callback_token callback_key",
-    ),
-    ("wechat", "app_id secret callback_token callback_key"),
-    ("miniprogram", "app_id secret callback_token callback_key"),
-    (
-        "kafka",
-        "brokers topic tls tls_ca tls_certificate tls_key sasl_mechanism username password",
-    ),
-    (
-        "files",
-        "location access_key_id secret_access_key region path_style",
-    ),
-    ("tencent_ads", "account_id access_token id_type"),
-    ("ocean_engine", "advertiser_id access_token id_type"),
-    ("meta_ads", "account_id access_token id_type country_code"),
-];
-
-/// The settings of connectors and channels that could be secrets before [`GUARDS_LEVEL`].
-const FIRST_SECRET_SETTINGS: &str = "secret password ca_certificate access_key_id \
-    access_key_secret secret_access_key master_secret callback_token callback_key tls_ca \
-    tls_certificate tls_key access_token";
-
-/// Whether `settings` has a key that the space-separated list `known` lacks, or uses a stored
-/// secret.
-fn has_later_setting(settings: &serde_json::Value, known: &str) -> bool {
-    let is_in = |list: &str, key: &str| list.split(' ').any(|own| own == key);
-    let mut settings = settings.as_object().into_iter().flatten();
-    settings.any(|(key, value)| {
-        !is_in(known, key) || (value == STORED_SECRET && is_in(FIRST_SECRET_SETTINGS, key))
-    })
-}
-
 impl RecordChange {
     /// Sets the body of a record and keeps its objects.
     pub fn put(key: impl Into<String>, expected: Expected, body: String) -> Self {
@@ -209,29 +122,8 @@ impl RecordChange {
     /// The feature level from which it may be proposed.
     pub(super) fn level(&self) -> u32 {
         match self.key.split_once('/') {
-            // Older versions cannot run any connector once one has an unknown setting.
-            Some(("connector", _)) if self.has_later_connector_setting() => ROW_CHANGES_LEVEL,
-            Some(("policy" | "connector" | "change" | "retired", _)) => GOVERNANCE_LEVEL,
-            // Older versions reject a campaign that has an unknown key.
-            Some(("campaign", _)) if self.sets_confirm_above() => GUARDS_LEVEL,
-            // Older versions show the rows of the outcomes table whatever their confidentiality.
-            Some(("outcomes", _)) => super::GUARDS_LEVEL,
-            // Older versions would keep a secret or OAuth record after its owner is deleted.
-            Some(("secret" | "oauth", _)) if self.action != RecordAction::Delete => GUARDS_LEVEL,
-            // Older versions would keep a channel's test result after the channel is deleted.
-            Some(("channel-test", _)) if self.action != RecordAction::Delete => {
-                super::ANALYSIS_LEVEL
-            }
-            // Older versions have no saved messages, and cannot serve tracked links.
-            Some(("message" | "link" | "clicks", _)) if self.action != RecordAction::Delete => {
-                super::JOURNEYS_LEVEL
-            }
-            // Older versions would neither write nor delete the snapshots of scheduled exports.
-            Some(("export" | "export-state" | "export-purge", _)) => super::PRIVACY_LEVEL,
             // Older versions would never complete privacy requests, such as erasures.
             Some(("privacy", _)) => super::PRIVACY_LEVEL,
-            // Older versions would send to people whom a consent column marks as opted out.
-            Some(("consent-column", _)) => super::BUSINESS_EVENTS_LEVEL,
             // Older versions neither apply these opt-outs nor remove erased people from them.
             Some(("consent-record" | "consent-table", _)) => super::CONSENT_LEVEL,
             // Older versions neither read these records nor remove erased people from them.
@@ -240,67 +132,8 @@ impl RecordChange {
             Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
             // Older versions would not create the outcomes table.
             Some(("slot", _)) => super::SLOTS_LEVEL,
-            // Older versions would send to suppressed and opted-out addresses.
-            Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
-            // Older versions reject a channel that has an unknown key.
-            Some(("channel", _)) if self.sets(|keys| keys.third_party) => super::PRIVACY_LEVEL,
-            Some(("channel", _)) if self.sets(|keys| keys.cost) => super::JOURNEYS_LEVEL,
-            Some(("channel", _)) if self.has_later_channel_setting() => GUARDS_LEVEL,
-            Some(("channel", _)) if self.sets(|keys| keys.tag_alerts) => GOVERNANCE_LEVEL,
             _ => RECORDS_LEVEL,
         }
-    }
-
-    /// The new body as JSON; null if the change sets none, or if it is not valid JSON.
-    fn new_body(&self) -> serde_json::Value {
-        match &self.action {
-            RecordAction::Put {
-                body: Some(body), ..
-            } => serde_json::from_str(body).unwrap_or_default(),
-            _ => serde_json::Value::Null,
-        }
-    }
-
-    /// Whether the new body has a setting that [`FIRST_CONNECTOR_SETTINGS`] lacks, or a stored
-    /// secret.
-    fn has_later_connector_setting(&self) -> bool {
-        let body = self.new_body();
-        let mut kinds = FIRST_CONNECTOR_SETTINGS.iter();
-        kinds.any(|(kind, known)| has_later_setting(&body["document"][kind], known))
-    }
-
-    /// Whether the new body has a setting that [`FIRST_CHANNEL_SETTINGS`] lacks, or a stored
-    /// secret.
-    fn has_later_channel_setting(&self) -> bool {
-        let document = &self.new_body()["document"];
-        let kind = document["kind"].as_str().unwrap_or_default();
-        FIRST_CHANNEL_SETTINGS.iter().any(|(start, known)| {
-            let known = format!("{known} endpoint timeout_ms");
-            kind.starts_with(start) && has_later_setting(&document["settings"], &known)
-        })
-    }
-
-    /// Whether the new body is that of a campaign with `confirm_above`.
-    fn sets_confirm_above(&self) -> bool {
-        let RecordAction::Put {
-            body: Some(body), ..
-        } = &self.action
-        else {
-            return false;
-        };
-        let body: serde_json::Value = serde_json::from_str(body).unwrap_or_default();
-        !body["spec"]["confirm_above"].is_null()
-    }
-
-    /// Whether the new body is a channel document in which the key that `key` selects is set.
-    fn sets(&self, key: fn(ChannelKeys) -> Option<IgnoredAny>) -> bool {
-        let RecordAction::Put {
-            body: Some(body), ..
-        } = &self.action
-        else {
-            return false;
-        };
-        serde_json::from_str::<ChannelBody>(body).is_ok_and(|body| key(body.document).is_some())
     }
 
     fn conflict(&self, problem: &str) -> Refusal {

@@ -95,18 +95,6 @@ impl Expr {
         found
     }
 
-    /// Whether it uses a date part or `days_until_anniversary`, which need feature level 2.
-    pub fn uses_calendar_fields(&self) -> bool {
-        let mut found = false;
-        self.each_value(&mut |value| {
-            found |= matches!(
-                value,
-                Scalar::DatePart { .. } | Scalar::DaysUntilAnniversary(_)
-            );
-        });
-        found
-    }
-
     /// The tag versions that the expression selects with `previous()` and `at_version()`.
     pub fn tag_versions(&self) -> Vec<(&Name, VersionChoice)> {
         let mut found = Vec::new();

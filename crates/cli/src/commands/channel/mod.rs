@@ -3,7 +3,6 @@
 mod consent;
 mod consent_columns;
 mod consent_show;
-mod contacts;
 mod inbox;
 mod list;
 mod replies;

@@ -5,7 +5,7 @@ use serde_json::json;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{DeleteChannelRequest, TestChannelRequest};
 
-use super::{contacts, inbox, list};
+use super::{inbox, list};
 use crate::{commands::stored_secret, console::Console};
 
 /// Manage the outside services that deliveries reach; define them with `tagma apply`
@@ -21,7 +21,6 @@ pub(crate) enum ChannelVerb {
     Delete(NameArgs),
     Inbox(inbox::InboxArgs),
     Click(inbox::ClickArgs),
-    ImportContacts(contacts::ImportArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -49,7 +48,6 @@ pub(crate) async fn run(
         ChannelVerb::Delete(args) => delete(&args.name, connection, console).await,
         ChannelVerb::Inbox(args) => inbox::run(args, connection, console).await,
         ChannelVerb::Click(args) => inbox::click(args, connection, console).await,
-        ChannelVerb::ImportContacts(args) => contacts::run(args, connection, console).await,
     }
 }
 

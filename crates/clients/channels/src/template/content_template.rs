@@ -198,14 +198,6 @@ impl ContentTemplate {
         TemplateInputs::of(self.variables.iter().map(|(one, _)| &one.source))
     }
 
-    /// Whether a template has the filter `label`.
-    pub fn has_labels(source: &str) -> bool {
-        scan(source)
-            .variables
-            .values()
-            .any(|one| one.language.is_some())
-    }
-
     /// Gives the filter `label` the labels of each tag's values.
     #[must_use]
     pub fn with_labels(mut self, of_tag: &dyn Fn(&str) -> Vec<ValueLabel>) -> Self {

@@ -14,8 +14,8 @@ use super::{
     contacts, results, source,
 };
 use crate::{
-    AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, ContactPage, Content,
-    Escape, FieldInfo, KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
+    AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, Content, Escape, FieldInfo,
+    KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
     settings::Settings,
     wechat::{
         api::{Api, CodedReply, items, opaque_id},
@@ -252,9 +252,5 @@ impl Channel for GroupMessages {
     fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
         let envelope = Envelope::required(self.envelope.as_ref())?;
         source::acknowledge(envelope, request)
-    }
-
-    async fn list_contacts(&self, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-        source::list(&self.api, cursor).await
     }
 }

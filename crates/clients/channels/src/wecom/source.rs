@@ -8,7 +8,7 @@ use super::{
     contacts,
 };
 use crate::{
-    Callback, CallbackEvent, CallbackReply, ChannelError, ContactPage,
+    Callback, CallbackEvent, CallbackReply, ChannelError,
     contact_source::{
         ContactNotice, ContactRecord, Listing, Protocol, TagNames, text, time, with_query,
     },
@@ -89,15 +89,6 @@ fn listed_records(page: &Value, tags: &TagNames) -> Vec<ContactRecord> {
     entries
         .filter_map(|one| record(&one["external_contact"], &one["follow_info"], tags))
         .collect()
-}
-
-/// The page at `cursor`, or the first page, for a channel. Its records have no tags.
-pub(super) async fn list(api: &Api, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-    let (page, next_cursor) = contacts::read_page(api, cursor).await?;
-    Ok(ContactPage {
-        contacts: listed_records(&page, &TagNames::default()),
-        next_cursor,
-    })
 }
 
 #[async_trait]

@@ -8,11 +8,11 @@ use serde_json::{Value, json};
 
 use super::{
     app::{CORP_ID, RECIPIENT_CODES, SECRET, STAFF_CODES, WECOM},
-    contacts, source,
+    contacts,
 };
 use crate::{
-    AddressType, Channel, ChannelError, ContactPage, FieldInfo, KindInfo, Limits, Medium, Member,
-    Mode, Rate, SetChange, SetChanged,
+    AddressType, Channel, ChannelError, FieldInfo, KindInfo, Limits, Medium, Member, Mode, Rate,
+    SetChange, SetChanged,
     settings::Settings,
     wechat::api::{Api, items, opaque_id},
 };
@@ -195,9 +195,5 @@ impl Channel for CustomerTags {
             failed_adds,
             failed_removes,
         })
-    }
-
-    async fn list_contacts(&self, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-        source::list(&self.api, cursor).await
     }
 }

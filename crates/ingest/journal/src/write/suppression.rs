@@ -145,31 +145,6 @@ impl<'a> SuppressionFilter<'a> {
         Ok((columns.strip(rows, &verdicts)?, dropped))
     }
 
-    /// Whether something that was created at `time_us` has a blocked identifier among `values`.
-    ///
-    /// # Errors
-    /// Corrupt if the identity map is.
-    pub fn blocks_values(
-        &self,
-        scanner: &IdentifierScanner,
-        values: &[&str],
-        time_us: Option<i64>,
-    ) -> Result<bool> {
-        let age = RowAge {
-            time_us,
-            created_us: None,
-            has_only_change_date: false,
-            dated: None,
-            can_return: true,
-        };
-        for hash in values.iter().flat_map(|value| scanner.in_value(value)) {
-            if self.is_blocked(hash, age, &[])? {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Whether a stored dead letter of `table` would be dropped if it arrived now.
     ///
     /// # Errors

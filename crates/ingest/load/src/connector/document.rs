@@ -175,11 +175,6 @@ impl ConnectorDocument {
         self.shares_position_with(old) && self.source.rows_digest() != old.source.rows_digest()
     }
 
-    /// Whether it has `compare: never`, which release 0.3.0 cannot read.
-    pub fn never_compares(&self) -> bool {
-        self.source.can_compare() && self.keys[self.kind.name]["compare"] == "never"
-    }
-
     /// Whether the settings of its kind have this key.
     pub fn has_setting(&self, key: &str) -> bool {
         self.keys[self.kind.name].get(key).is_some()

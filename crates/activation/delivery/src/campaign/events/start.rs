@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use futures::TryStreamExt;
-use tagma_core::{OneId, catalog::BUSINESS_EVENTS_LEVEL, time::MICROS_PER_DAY};
+use tagma_core::{OneId, time::MICROS_PER_DAY};
 use tokio::time::Instant;
 
 use super::{
@@ -54,9 +54,7 @@ impl Runner {
         let read = host.new_events(&self.run.author, &query, after.map(String::as_str));
         let (rows, position) = read.await?;
         let mut too_old = 0;
-        if let Some(after) = after.filter(|after| **after != position)
-            && host.feature_level() >= BUSINESS_EVENTS_LEVEL
-        {
+        if let Some(after) = after.filter(|after| **after != position) {
             let between = [after.as_str(), position.as_str()];
             too_old = host.old_events(&self.run.author, &query, between).await?;
         }

@@ -4,7 +4,7 @@ use std::{cmp::Reverse, collections::HashMap};
 
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
-use tagma_core::{catalog::BUSINESS_EVENTS_LEVEL, known_bug};
+use tagma_core::known_bug;
 
 use super::queries::{reads_start_table, start_query};
 use crate::{
@@ -66,8 +66,7 @@ fn hash(host: &dyn Host, text: &str) -> u64 {
 
 impl Tie {
     pub(super) fn of(host: &dyn Host, row: &EventRow) -> Self {
-        let origin = row.origin.as_ref();
-        let Some(origin) = origin.filter(|_| host.feature_level() >= BUSINESS_EVENTS_LEVEL) else {
+        let Some(origin) = &row.origin else {
             return Self::default();
         };
         let RowKey { source, values } = &origin.key;

@@ -1,10 +1,7 @@
 //! Edits of a started campaign: new texts, new versions, and what cannot change.
 
 use serde_json::{Value as Json, json};
-use tagma_core::{
-    ErrorKind,
-    catalog::{JOURNEYS_LEVEL, SAFE_DEFAULTS_LEVEL},
-};
+use tagma_core::catalog::{JOURNEYS_LEVEL, SAFE_DEFAULTS_LEVEL};
 use tagma_delivery::{
     Result,
     campaign::{CampaignEdit, EditEffect, Saver, stage_document},
@@ -319,8 +316,6 @@ async fn a_campaign_from_before_the_upgrade_can_be_edited_after_it() {
     start(&cluster, triggered(&json!([send("a"), wait, send("b")]))).await;
     enter(&cluster, 0).await;
     let steps = triggered(&json!([send("x"), send("a"), wait, send("b2")]));
-    let error = save(&cluster, &steps).await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Incompatible);
     cluster.people().feature_level = None;
     save(&cluster, &steps).await.unwrap();
     enter(&cluster, 1).await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
-use tagma_core::{ErrorKind, ToMessage, Value, time::parse_date};
+use tagma_core::{ToMessage, Value, time::parse_date};
 use tagma_delivery::{
     bucket,
     campaign::{CampaignSpec, CampaignState, StepProgress},
@@ -116,10 +116,6 @@ async fn what_the_cluster_lacks_is_rejected_with_the_step() {
             "{error}"
         );
     }
-    cluster.people().feature_level = Some(5);
-    let json = document(&json!({"steps": [message("a", "end")]}));
-    let error = engine.save_campaign("ann", &json, 0).await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Incompatible);
 }
 
 #[tokio::test(start_paused = true)]

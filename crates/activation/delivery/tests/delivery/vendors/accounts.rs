@@ -1,7 +1,7 @@
 //! Opt-outs, receipts, bounces and complaints across the channels of one account.
 
 use serde_json::{Value as Json, json};
-use tagma_core::ErrorKind;
+
 use tagma_delivery::{Consent, SuppressionCause};
 use tagma_fake_channels::{
     Fault, Response, Server,
@@ -172,33 +172,6 @@ async fn two_accounts_can_have_one_mail_server_and_user_name() {
     opt_in(&cluster, "main", &[address(0)]).await;
     assert_eq!(sent("main").await, "skipped/opted_out 1");
     assert_eq!(sent("foreign").await, "accepted 1");
-}
-
-#[tokio::test(start_paused = true)]
-async fn the_intents_of_a_push_need_feature_level_6() {
-    let cluster = Cluster::start(0);
-    let settings = json!({"app_key": "key", "master_secret": "env:JPUSH"});
-    let document = json!({"kind": "jpush", "settings": settings});
-    cluster.channel("main", document).await;
-    let variants = json!([{"name": "a", "content": {"hmos_intent": "shop://a"}}]);
-    for (overrides, is_new) in [
-        (json!({}), false),
-        (
-            json!({"content": {"text": "Hi", "android_intent": "shop://a"}}),
-            true,
-        ),
-        (json!({"variants": variants}), true),
-    ] {
-        let (engine, spec) = (cluster.engine(), Cluster::spec(overrides));
-        let expected = is_new.then_some(ErrorKind::Incompatible);
-        cluster.people().feature_level = Some(5);
-        let step = engine.check_step("ann", &spec).await;
-        assert_eq!(step.err().map(|error| error.kind()), expected);
-        let created = engine.create_delivery("ann", spec.clone(), "").await;
-        assert_eq!(created.err().map(|error| error.kind()), expected);
-        cluster.people().feature_level = None;
-        engine.create_delivery("ann", spec, "").await.unwrap();
-    }
 }
 
 #[tokio::test(start_paused = true)]

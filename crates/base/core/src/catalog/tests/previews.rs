@@ -166,28 +166,3 @@ fn what_would_be_too_many_cases_only_the_run_can_tell() {
     names.sort_unstable();
     assert_eq!(awaited(&preview, "all"), [Vec::new(), names]);
 }
-
-#[test]
-fn definitions_with_date_parts_need_feature_level_2() {
-    for (text, level) in [
-        ("month = 3 AND day < today()", 0),
-        ("NOT month(born) = 3", 2),
-        ("top(days_until_anniversary(born), n => 1)", 2),
-        ("EXISTS (SELECT 1 FROM t WHERE hour(ts) = 3)", 2),
-    ] {
-        let expr = parse(text).expect("valid");
-        let with_segment = ApplyDocuments {
-            segments: vec![segment("s", expr.clone())],
-            ..Default::default()
-        };
-        let with_rule = ApplyDocuments {
-            tags: vec![of_rules("t", expr)],
-            ..Default::default()
-        };
-        assert_eq!(
-            [with_segment.level(), with_rule.level()],
-            [level; 2],
-            "{text}"
-        );
-    }
-}

@@ -77,11 +77,10 @@ fn an_object_is_garbage_once_it_is_dropped_or_its_term_is_over() {
 }
 
 #[test]
-fn a_policy_needs_its_level_and_rejects_documents_that_were_checked_before_it() {
+fn a_policy_rejects_documents_that_were_checked_before_it() {
     let mut log = Log::new();
     let earlier = LogIndex(log.index);
     let policy = Command::ChangeRecords(vec![put("policy/p", Expected::Any, "{}")]);
-    assert_eq!(policy.level(), GOVERNANCE_LEVEL);
     log.apply(policy);
     assert_eq!(log.catalog.outcomes_table, None);
     for (checked, is_rejected) in [(earlier, true), (LogIndex(log.index), false)] {
@@ -97,70 +96,6 @@ fn a_policy_needs_its_level_and_rejects_documents_that_were_checked_before_it() 
         assert_eq!(documents.level(), GOVERNANCE_LEVEL);
         let outcome = log.apply(Command::Apply(Box::new(documents)));
         assert_eq!(outcome.is_refusal(), is_rejected);
-    }
-}
-
-#[test]
-fn only_a_channel_with_tag_alerts_needs_the_governance_level() {
-    let level = |key, keys: &str| {
-        let body = format!(r#"{{"document":{{"channel":"a",{keys}}},"from_repository":true}}"#);
-        put(key, Expected::Any, &body).level()
-    };
-    let alerts = r#""tag_alerts":{"default":"desk","language":"en"}"#;
-    for (keys, expected) in [
-        (alerts, GOVERNANCE_LEVEL),
-        (r#""tag_alerts" : {}"#, GOVERNANCE_LEVEL),
-        (r#""kind":"webhook""#, RECORDS_LEVEL),
-        (r#""title":"\"tag_alerts\":{}""#, RECORDS_LEVEL),
-        (r#""settings":{"tag_alerts":"x"}"#, RECORDS_LEVEL),
-    ] {
-        assert_eq!(level("channel/a", keys), expected, "{keys}");
-    }
-    assert_eq!(level("campaign/a", alerts), RECORDS_LEVEL);
-    for change in [
-        put("channel/a", Expected::Any, "not JSON"),
-        with_objects("channel/a", ObjectChange::Append(Vec::new())),
-        RecordChange::delete("channel/a", Expected::Any),
-    ] {
-        assert_eq!(change.level(), RECORDS_LEVEL);
-    }
-}
-
-#[test]
-fn a_connector_with_a_later_setting_needs_a_later_level() {
-    for (source, expected) in [
-        (r#""database":{"url":"u","tls_key":"k"}"#, GOVERNANCE_LEVEL),
-        (r#""bucket":{"exclude":[]}"#, GOVERNANCE_LEVEL),
-        (r#""database":{"exclude":[]}"#, 6),
-        (r#""kafka":{"envelope":"canal"}"#, 6),
-    ] {
-        let body = format!(r#"{{"document":{{"connector":"a",{source}}}}}"#);
-        let change = put("connector/a", Expected::Any, &body);
-        assert_eq!(change.level(), expected, "{source}");
-    }
-}
-
-#[test]
-fn stored_secrets_and_later_channel_settings_need_level_6() {
-    let level = |kind: &str, settings: &str| {
-        let body = format!(r#"{{"document":{{"kind":"{kind}","settings":{{{settings}}}}}}}"#);
-        put("channel/a", Expected::Any, &body).level()
-    };
-    for (kind, settings, expected) in [
-        ("webhook_sync", r#""secret":"env:A","timeout_ms":5"#, 3),
-        ("webhook_sync", r#""secret":"stored""#, 6),
-        ("kafka", r#""topic":"stored""#, 3),
-        ("tencent_ads", r#""access_token":"env:A""#, 3),
-        ("tencent_ads", r#""refresh_token":"env:A""#, 6),
-        ("email", r#""callback_token":"env:A""#, 6),
-    ] {
-        assert_eq!(level(kind, settings), expected, "{kind}: {settings}");
-    }
-    let connector = r#"{"document":{"database":{"password":"stored"}}}"#;
-    assert_eq!(put("connector/a", Expected::Any, connector).level(), 6);
-    for key in ["secret/channel/a", "oauth/a/1"] {
-        assert_eq!(put(key, Expected::Any, "{}").level(), 6);
-        assert_eq!(RecordChange::delete(key, Expected::Any).level(), 3);
     }
 }
 

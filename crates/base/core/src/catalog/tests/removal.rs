@@ -31,7 +31,6 @@ fn what_a_whole_set_does_not_name_goes_with_it() {
     let before = log.catalog.applied;
 
     let second = whole(&log, &["a"], &["t"]);
-    assert_eq!(second.level(), 1, "older versions would overlook it");
     let preview = log.catalog.preview(&second, &BTreeMap::new());
     let preview = preview.expect("can be applied");
     let told = preview.changes.iter().map(|planned| {

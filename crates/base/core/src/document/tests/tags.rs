@@ -47,7 +47,7 @@ fn a_dialect_is_stored_with_the_sql_and_needs_a_newer_cluster() {
         documents.level()
     };
     assert_eq!(level(tag), 6);
-    for (keys, expected) in [("", 2), (", order: id", 6), (", refunds: a < 0", 6)] {
+    for (keys, expected) in [("", 0), (", order: id", 6), (", refunds: a < 0", 6)] {
         let text = format!("tag: t\nrfm: {{table: t, amount: a{keys}}}");
         assert_eq!(level(only_tag(&text)), expected, "{keys}");
     }

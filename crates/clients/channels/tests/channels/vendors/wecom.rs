@@ -2,10 +2,14 @@
 
 use serde_json::json;
 use tagma_channels::{
-    Batch, ChannelError, SetChange, SetChanged,
+    Batch, ChannelError, Environment, SetChange, SetChanged,
     Status::{Accepted, AwaitingStaff, Delivered},
+    contact_source::{ContactSource, Listing, TagNames},
 };
-use tagma_fake_channels::{Fault, Server, wecom::Wecom};
+use tagma_fake_channels::{
+    Fault, Server,
+    wecom::{CORP_ID, SECRET, Wecom},
+};
 
 use super::accounts::{fatal, open};
 use crate::support::{batch, change, failed, rejected};
@@ -235,22 +239,21 @@ async fn contacts_are_listed_once_although_staff_join_between_pages() {
             .add_contacts(&format!("staff{n:03}"), &["shared", &format!("own{n}")]);
     }
     let expected: Vec<_> = server.state().pairs.keys().cloned().collect();
-    let channel = open("wecom_message", &server, json!({}));
-    let mut page = channel.list_contacts(None).await.unwrap();
-    assert_eq!(page.contacts[0].unionid, "u-own0");
-    assert_eq!(page.contacts[0].added_at, 1_700_000_000_000_000);
+    let environment = Environment::loopback(&[("TAGMA_SECRET_S", SECRET)]);
+    let settings =
+        json!({"corp_id": CORP_ID, "endpoint": server.url(), "secret": "env:TAGMA_SECRET_S"});
+    let source = ContactSource::open("wecom", settings.as_object().unwrap(), &environment).unwrap();
+    let mut listing = Listing::default();
+    let tags = TagNames::default();
+    let mut contacts = source.page(&mut listing, &tags).await.unwrap();
+    assert_eq!(contacts[0].unionid, "u-own0");
+    assert_eq!(contacts[0].added_at, 1_700_000_000_000_000);
     server.state().add_contacts("a-newcomer", &["shared"]);
-    let mut contacts = page.contacts;
-    while let Some(cursor) = page.next_cursor {
-        page = channel.list_contacts(Some(&cursor)).await.unwrap();
-        contacts.append(&mut page.contacts);
+    while !listing.is_complete {
+        contacts.extend(source.page(&mut listing, &tags).await.unwrap());
     }
     let listed: Vec<_> = contacts.into_iter().map(|c| (c.staff, c.id)).collect();
     assert_eq!(listed, expected);
-    std::assert_matches!(
-        channel.list_contacts(Some("x")).await,
-        Err(ChannelError::Invalid(_))
-    );
 }
 
 #[tokio::test]

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/sample.proto.
  */
 export const file_tagma_ingest_v1_sample: GenFile = /*@__PURE__*/
-  fileDesc("Chx0YWdtYS9pbmdlc3QvdjEvc2FtcGxlLnByb3RvEg90YWdtYS5pbmdlc3QudjEinwEKC1RhYmxlU2FtcGxlEg4KBnNvdXJjZRgBIAEoCRINCgVzaGVldBgCIAEoCRIRCglyb3dfY291bnQYAyABKAQSEAoIY29tcGxldGUYBCABKAgSLgoHY29sdW1ucxgFIAMoCzIdLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5TYW1wbGUSCwoDa2V5GAYgAygJEg8KB3Byb2JsZW0YByABKAkitwEKDENvbHVtblNhbXBsZRIMCgRuYW1lGAEgASgJEg4KBmhlYWRlchgCIAEoCRIMCgR0eXBlGAMgASgJEg4KBnZhbHVlcxgEIAMoCRITCgt2YWx1ZV9jb3VudBgFIAEoBBIWCg5kaXN0aW5jdF9jb3VudBgGIAEoBBIPCgdjb21tZW50GAcgASgJEhUKDWZvcmVpZ25fdGFibGUYCCABKAkSFgoOZm9yZWlnbl9jb2x1bW4YCSABKAlCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM");
+  fileDesc("Chx0YWdtYS9pbmdlc3QvdjEvc2FtcGxlLnByb3RvEg90YWdtYS5pbmdlc3QudjEisgEKC1RhYmxlU2FtcGxlEg4KBnNvdXJjZRgBIAEoCRINCgVzaGVldBgCIAEoCRIRCglyb3dfY291bnQYAyABKAQSEAoIY29tcGxldGUYBCABKAgSLgoHY29sdW1ucxgFIAMoCzIdLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5TYW1wbGUSCwoDa2V5GAYgAygJEg8KB3Byb2JsZW0YByABKAkSEQoJZGlyZWN0b3J5GAggASgJIrcBCgxDb2x1bW5TYW1wbGUSDAoEbmFtZRgBIAEoCRIOCgZoZWFkZXIYAiABKAkSDAoEdHlwZRgDIAEoCRIOCgZ2YWx1ZXMYBCADKAkSEwoLdmFsdWVfY291bnQYBSABKAQSFgoOZGlzdGluY3RfY291bnQYBiABKAQSDwoHY29tbWVudBgHIAEoCRIVCg1mb3JlaWduX3RhYmxlGAggASgJEhYKDmZvcmVpZ25fY29sdW1uGAkgASgJQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z");
 
 /**
  * The columns and first rows of a file, a sheet or a database table.
@@ -68,6 +68,14 @@ export type TableSample = Message<"tagma.ingest.v1.TableSample"> & {
    * @generated from field: string problem = 7;
    */
   problem: string;
+
+  /**
+   * For one of a table's part files, the table's directory and those below it, such as
+   * `orders/dt=2026-03-01`. Empty: the source is no part file.
+   *
+   * @generated from field: string directory = 8;
+   */
+  directory: string;
 };
 
 /**

@@ -19,7 +19,6 @@ fn every_spelling_has_one_canonical_text() {
     ] {
         let tree = parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
         assert_eq!(print(&tree), canonical);
-        assert!(tree.uses_calendar_fields(), "{text}");
     }
 }
 
@@ -27,7 +26,6 @@ fn every_spelling_has_one_canonical_text() {
 fn the_function_names_are_not_reserved() {
     let text = "month = 3 AND extract AND segment('day') AND day(day) = year";
     assert_eq!(print(&parse(text).expect("valid")), text);
-    assert!(!parse("month = day").expect("valid").uses_calendar_fields());
 }
 
 #[test]
