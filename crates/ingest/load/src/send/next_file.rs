@@ -179,6 +179,13 @@ impl TableHistory {
         later.all(|one| one.awaits_cover)
     }
 
+    /// Whether only the parts of its own export were loaded since `load` began.
+    pub(super) fn is_last_export(&self, load: &Load) -> bool {
+        self.loads.iter().all(|one| {
+            one.last_log_index < load.first_log_index || one.export_digest == load.export_digest
+        })
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.loads.is_empty()
     }

@@ -352,7 +352,10 @@ impl FileComparison {
         }
         compared.hold = self.older_export();
         if compared.covers {
-            compared.hold = compared.hold.or(change.hold());
+            // The rows of an interrupted export look like stored ones, and can hide a reason.
+            let is_unclear = self.facts.awaits_cover && change.deleted() > 0;
+            let unclear = is_unclear.then_some(Hold::UnusualDeletions);
+            compared.hold = compared.hold.or(change.hold()).or(unclear);
             compared.total = change.total();
             compared.added = change.added();
             compared.deleted = change.deleted();

@@ -299,7 +299,7 @@ impl Run<'_> {
         let mut export = ExportPlan {
             new: new.iter().map(|part| part.planned.clone()).collect(),
             loaded: loaded.iter().map(|part| part.planned.clone()).collect(),
-            unparsed: new.iter().map(|part| part.unparsed).sum(),
+
             ..ExportPlan::default()
         };
         let is_pending = |part: &Part<'_, '_>| {
@@ -313,6 +313,7 @@ impl Run<'_> {
             .pending
             .extend(covering.iter().filter_map(producer_of));
         covering.extend(new);
+        export.unparsed = covering.iter().map(|part| part.unparsed).sum();
         let rows = Vec::from_iter(covering.iter().flat_map(|part| &part.keys.rows));
         let shares_a_part = |own: &RowHashes| rows.iter().any(|rows| rows.shares_a_part(own));
         let kept = complete
@@ -379,7 +380,7 @@ impl Run<'_> {
             return Err(Failure::local(ErrorKind::Conflict, message));
         }
         // The rows of an interrupted export would now mislead the rules for holds. It stays
-        // accepted if it has exactly the files with which it began.
+        // accepted if it has exactly the files with which it began, and overwrites no later export.
         let identities = files
             .iter()
             .map(|file| format!("{} {}", file.scan.content, file.scan.partition));
@@ -388,8 +389,11 @@ impl Run<'_> {
             .iter()
             .filter_map(|file| history.completed(&file.scan));
         let mut started = finished.chain(resumed);
-        let is_accepted =
-            self.options.allow_deletions || started.any(|load| load.export_digest == export.digest);
+        let is_accepted = self.options.allow_deletions
+            || started.any(|load| {
+                load.export_digest == export.digest
+                    && (export.new.is_empty() || history.is_last_export(load))
+            });
         export.covers |= resumed.map_or(compared.covers, |_| replaces_part(table));
         let is_denied = self.options.rejects_deletions && change.deleted > 0;
         if is_accepted && !is_denied {
