@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs::File,
+    fs::{self, File},
     time::{Duration, SystemTime},
 };
 
@@ -89,7 +89,7 @@ impl Shop {
 
     fn write(&self, name: &str, text: &str) -> Result<String> {
         let path = self.0.folder().join(name);
-        std::fs::write(&path, text)?;
+        fs::write(&path, text)?;
         Ok(path.display().to_string())
     }
 
@@ -511,5 +511,30 @@ fn an_interrupted_export_is_completed_only_with_all_of_its_files() -> Result<()>
         assert_eq!(load(&[&parts[1]])?["range"]["deleted"], 1);
         assert_eq!(ids()?, [1, 2, 3, 4]);
     }
+    Ok(())
+}
+
+#[test]
+fn an_interrupted_export_is_checked_again_after_any_change() -> Result<()> {
+    let shop = Shop::start()?;
+    let ids = || shop.numbers("id", "orders");
+    let load = |files: &[&str]| {
+        let command = [&["load", "--table=orders"], files].concat();
+        shop.0.client().ask(&command)
+    };
+    shop.load("orders", &orders(1..=5), &[])?;
+    let parts = shop.interrupt(&[&orders([1, 2]), &orders([3, 4])], true)?;
+    // Alone, this export would be accepted: it replaces order 5 by order 6.
+    let changed = shop.write("changed.csv", &orders([3, 4, 6]))?;
+    assert!(load(&[&parts[0], &changed]).is_err());
+    assert_eq!(ids()?, [1, 2, 3, 4, 5]);
+
+    // Completing it must not delete the rows of an export that was interrupted later.
+    let saved =
+        |part: usize| shop.write(&format!("{part}.csv"), &fs::read_to_string(&parts[part])?);
+    let earlier = [saved(0)?, saved(1)?];
+    shop.interrupt(&[&orders([7, 8]), &orders([9])], true)?;
+    assert!(load(&[&earlier[0], &earlier[1]]).is_err());
+    assert_eq!(ids()?, [1, 2, 3, 4, 5, 7, 8]);
     Ok(())
 }

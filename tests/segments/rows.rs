@@ -40,31 +40,13 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         column_type: column_type(*kind),
     });
     Some(TableSchema {
-        name: name.clone(),
-        kind: table.kind,
         columns: columns.collect(),
         time: table.time.clone(),
         event: table.event.clone(),
         timezone: Some(world.zone.name().to_owned()),
-        identifiers: Vec::new(),
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
         key: table.key.clone(),
         version: table.version.clone(),
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name.clone(), table.kind)
     })
 }
 

@@ -44,8 +44,6 @@ pub(crate) fn orders() -> TableSchema {
         column_type,
     };
     TableSchema {
-        name: name("orders"),
-        kind: TableKind::Events,
         columns: vec![
             column("paid_at", ColumnType::Timestamp),
             column("what", ColumnType::Text),
@@ -53,26 +51,7 @@ pub(crate) fn orders() -> TableSchema {
         ],
         time: Some(name("paid_at")),
         event: Some(name("what")),
-        timezone: None,
-        identifiers: Vec::new(),
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name("orders"), TableKind::Events)
     }
 }
 

@@ -587,6 +587,8 @@ fn table(declared: &DeclaredTable) -> Table {
             .map(|guests| names(&guests.regrouped_by))
             .unwrap_or_default(),
         has_guests: declared.has_guests,
+        required: names(&table.required),
+        row_key_omits: names(&table.row_key_omits),
         next_file: (table.next_file.as_ref().map_or("", |one| one.name())).to_owned(),
         range_scope: table.range_scope().iter().map(Name::to_string).collect(),
     }

@@ -203,7 +203,7 @@ async fn proposal(
     let mut next_files = BTreeMap::new();
     if let Some(database) = &database {
         connectors = model.plan_connectors(samples, database, &scope.connected);
-    } else if scope.supports_next_file {
+    } else {
         for table in model.tables.iter_mut().filter(|table| !table.exists) {
             let next_file = plan_next_file(table, samples);
             next_files.insert(table.name.clone(), next_file);
@@ -216,6 +216,12 @@ async fn proposal(
     } else {
         import::purchase_hints(&model, samples).await?
     };
+    for table in model.tables.iter_mut().filter(|_| scope.supports_required) {
+        // Without a key, a corrected row would count beside the one that lacks its amount.
+        if matches!(next_files.get(&table.name), Some(NextFile::Range { .. })) {
+            table.required = Vec::from_iter(hints.line_amounts.get(&table.name).cloned());
+        }
+    }
     let concepts = Box::pin(import::concept_hints(&model, samples)).await;
     let mut unclassified = hints.unclassified;
     for concept in &concepts {
@@ -354,6 +360,8 @@ fn target(table: &PlannedTable, next_file: Option<&NextFile>) -> pb::UploadTarge
         create: !table.exists,
         kind: table.kind.name().to_owned(),
         exclude: strings(&table.excluded),
+        required: strings(&table.required),
+        add_columns: table.gains_columns,
         ..pb::UploadTarget::default()
     };
     if table.exists {
@@ -466,6 +474,8 @@ mod tests {
             }),
             lookups: Vec::new(),
             guests_by: Vec::new(),
+            required: Vec::new(),
+            gains_columns: false,
             excluded: Vec::new(),
             sensitive: Vec::new(),
             is_state: None,

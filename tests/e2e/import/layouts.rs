@@ -205,3 +205,64 @@ fn the_part_files_of_a_directory_are_one_table_in_every_export() -> Result<()> {
     }
     Ok(())
 }
+
+/// A till's lines without IDs. Each receipt has two equal lines of 2.50, and one of 5.00.
+fn till(days: Range<u64>, end: &str) -> Vec<String> {
+    let line = |n: u64| {
+        let receipt = n / 3;
+        let item = ["tea,2.50", "tea,2.50", "cup,5.00"][n as usize % 3];
+        format!(
+            "R{receipt},C{},2026-05-{:02},{item}{end}",
+            receipt % 3,
+            receipt / 4
+        )
+    };
+    Vec::from_iter((12 * days.start..12 * days.end).map(line))
+}
+
+fn till_export(server: &Server, name: &str, header_end: &str, lines: &[String]) -> Result<String> {
+    let header = "order_id,customer_id,order_date,product,amount";
+    let text = format!("{header}{header_end}\n{}\n", lines.join("\n"));
+    export(server, name, &[("sales.csv", &text)])
+}
+
+#[test]
+fn a_new_column_is_added_and_changes_no_key() -> Result<()> {
+    let server = Server::start()?;
+    import(
+        &server,
+        &till_export(&server, "first", "", &till(1..6, ""))?,
+    )?;
+    for (name, days) in [("second", 4..9), ("third", 2..11)] {
+        let orders = 4 * (days.end - 1);
+        let files = till_export(&server, name, ",channel", &till(days, ",web"))?;
+        check_later_purchase(&server, &import(&server, &files)?, &totals(orders, 3))?;
+    }
+    let filled = rows(&server, "SELECT count(channel) AS n FROM sales")?;
+    assert_eq!(filled, json!([{"n": 108}]));
+    Ok(())
+}
+
+#[test]
+fn the_corrected_rows_of_a_till_complete_their_receipts() -> Result<()> {
+    let server = Server::start()?;
+    let good = till(1..21, "");
+    let mut bad = good.clone();
+    bad[1] = bad[1].replace("2.50", "two");
+    bad[4] = bad[4].replace("2026-05-01", "");
+    bad[7] = bad[7].replace("2.50", "");
+    import(&server, &till_export(&server, "bad", "", &bad)?)?;
+    let stored = || rows(&server, "SELECT count(*) AS n FROM sales");
+    assert_eq!(stored()?, json!([{"n": 237}]));
+
+    // Each of the three equals a stored line of its receipt.
+    let fixed = [1, 4, 7].map(|line| good[line].clone());
+    let fixed = till_export(&server, "fixed", "", &fixed)?;
+    server
+        .client()
+        .ask(&["load", &fixed, "--table=sales", "--append"])?;
+    assert_eq!(stored()?, json!([{"n": 240}]));
+    let whole = import(&server, &till_export(&server, "whole", "", &good)?)?;
+    assert_eq!(stored()?, json!([{"n": 240}]));
+    check_later_purchase(&server, &whole, &totals(80, 3))
+}

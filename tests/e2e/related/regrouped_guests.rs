@@ -90,6 +90,35 @@ fn guests_are_regrouped_by_their_orders_also_after_an_undo() -> Result<()> {
     expect_totals(&shop, 0, 0)
 }
 
+/// The same table without keys.
+const EVENTS: &str = "
+identifier: member
+priority: 1
+---
+table: sales
+kind: events
+time: at
+identifiers: {member: member}
+guests: {by: line}
+columns: {line: int, number: int, at: date, paid: int}
+";
+
+#[test]
+fn guests_of_an_events_table_are_regrouped_and_undone_with_their_load() -> Result<()> {
+    let shop = Shop::start(&[EVENTS])?;
+    let first = load(&shop, "first.csv", &export(20, 1), "--yes")?;
+    shop.apply(&[EVENT])?;
+    expect_totals(&shop, 60, 20)?;
+    expect_no_text(&shop.apply(&[EVENTS])?, "\"changed\"")?;
+    // Further lines of the same orders.
+    load(&shop, "second.csv", &export(20, 2), "--append")?;
+    expect_totals(&shop, 180, 20)?;
+    shop.undo(&first)?;
+    expect_totals(&shop, 120, 20)?;
+    assert_eq!(shop.sql("SELECT count(*) AS n FROM sales")?, "60");
+    Ok(())
+}
+
 #[test]
 fn a_held_dump_still_replaces_the_rows_that_were_regrouped_since() -> Result<()> {
     let shop = Shop::start(&[TABLES])?;
@@ -108,7 +137,12 @@ fn regrouping_continues_after_a_kill() -> Result<()> {
         println!("skipped: needs the binary with feature failpoints");
         return Ok(());
     }
-    let mut shop = Shop::start(&[TABLES])?;
+    regroup_with_a_kill(TABLES)?;
+    regroup_with_a_kill(EVENTS)
+}
+
+fn regroup_with_a_kill(tables: &str) -> Result<()> {
+    let mut shop = Shop::start(&[tables])?;
     for (name, orders) in [("first.csv", 0..10), ("second.csv", 10..20)] {
         let all = export(orders.end, 1);
         let mut lines = Vec::from_iter(all.lines());

@@ -18,37 +18,19 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
     let identifiers = table.identifiers.iter();
     let identifiers = identifiers.map(|of| Ok((name(&of.r#type)?, name(&of.column)?)));
     let mut schema = TableSchema {
-        name: name(&table.name)?,
-        kind,
         columns: columns.collect::<Result<_, String>>()?,
         time: optional(&table.time)?,
         event: optional(&table.event)?,
         timezone: Some(table.timezone).filter(|zone| !zone.is_empty()),
         identifiers: identifiers.collect::<Result<_, String>>()?,
-        // Not in the response. It only affects which columns are loaded from a file.
-        keep_ids: false,
-        // Only the loader uses patterns.
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
         key_scope: KeyScope::named(&table.key_scope),
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
         key: table
             .key
             .iter()
             .map(|key| name(key))
             .collect::<Result<_, _>>()?,
         version: optional(&table.version)?,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name(&table.name)?, kind)
     };
     // A child table that is derived from an array column of its parent has no stored rows.
     if let Some(parent) = table.parent.filter(|parent| parent.array.is_empty()) {

@@ -127,31 +127,8 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         });
     }
     Ok(TableSchema {
-        name: table.clone(),
-        kind: TableKind::Events,
         columns,
-        time: None,
-        event: None,
-        timezone: None,
-        identifiers: Vec::new(),
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(table.clone(), TableKind::Events)
     })
 }
 

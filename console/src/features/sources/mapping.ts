@@ -67,6 +67,8 @@ export interface Mapping {
   /** What the later files of a new table contain. Absent: the cluster cannot store that. */
   nextFile?: NextFile;
   rangeScope: string[];
+  /** The columns without which a row of a new table is rejected. */
+  required: string[];
   append: boolean;
 }
 
@@ -266,6 +268,10 @@ export function mappingOf(
     guestsBy: among(guestColumns(rows), guestsBy),
     nextFile,
     rangeScope: among(scopeColumns(rows), scope),
+    required: among(
+      mapped.filter(({ use }) => use === "data"),
+      nextFile === "range" ? target.required : [],
+    ),
   };
 }
 
@@ -420,6 +426,7 @@ export function targetOf(
     guestsBy,
     nextFile,
     rangeScope,
+    required,
   }: Mapping,
   catalog: Catalog,
 ): MessageInitShape<typeof UploadTargetSchema> {
@@ -443,6 +450,7 @@ export function targetOf(
     identifiers: identifiersOf(columns, catalog),
     nextFile,
     rangeScope,
+    ...(required.length > 0 && { required }),
     time: used("time")[0]?.name,
     event: used("event")[0]?.name,
     key: used("key").map((column) => column.name),

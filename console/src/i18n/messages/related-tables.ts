@@ -20,6 +20,6 @@ export default {
   guests_need_table_keys: "只有明细表可以保留散客记录；如有主键，主键必须全表唯一",
   guests_are_fixed: "“{table}”已有数据，不能修改或取消散客设置，请保留原设置，或另建一张表",
   guests_were_regrouped:
-    "“{table}”的散客已按订单重新分组，因此必须保留全表唯一的主键，请把数据导入新表",
+    "“{table}”的散客已按订单重新分组，因此不能更改表的类型和主键范围，请把数据导入新表",
   guests_omitted: "人群和数据范围只包含客户，因此结果不含“{table}”中的散客",
 };

@@ -14,7 +14,7 @@ export default {
   too_long_for_float: "位数过多，浮点数无法精确保存",
   too_many_digits: "位数过多：最多 {precision} 位，其中小数 {scale} 位",
   row_invalid_value: "字段“{column}”的值{problem}",
-  row_no_time: "时间字段“{column}”为空",
+  row_no_value: "必填字段“{column}”为空",
   row_not_an_object: "该行不是 JSON 对象{problem:omit}",
   masked_identifier: "是脱敏后的值",
   blocked_identifier: "是占位值或已被屏蔽",

@@ -16,7 +16,7 @@ use std::{
 use futures::{FutureExt, future::select_all};
 use tagma_core::{
     ErrorKind, LogIndex, RowSeq,
-    catalog::{ApplyDocuments, Catalog, ProducerId, RequestId},
+    catalog::{ApplyDocuments, Catalog, ProducerId, RequestId, SAFE_DEFAULTS_LEVEL},
     row_changes::RowChange,
     schema::{Name, TableSchema},
 };
@@ -93,6 +93,8 @@ struct RebuildPlan {
     undone: Option<Vec<(i64, i64)>>,
     /// The load that is being undone.
     undone_load: Option<ProducerId>,
+    /// The table's current map, if the undo only updates it.
+    map: Option<KeyMap>,
 }
 
 impl TableRequest {
@@ -124,6 +126,7 @@ impl TableRequest {
             from,
             undone: Some(undone),
             undone_load: None,
+            map: None,
         };
         match self {
             Self::Write(..) | Self::Parent(_) => Vec::new(),
@@ -242,6 +245,11 @@ impl TermLoop<'_> {
         let TableRequest::Write(write, replies) = self.keys.park(request, catalog)? else {
             return None;
         };
+        if write.copies_undone_events(catalog) {
+            let message = "the load of the copied rows was undone";
+            answer(replies, &Err(Error::new(ErrorKind::Conflict, message)));
+            return None;
+        }
         let table = write.table();
         let producer = catalog.producers.get(&write.producer);
         let last = producer.map(|producer| self.sequences.last(write.producer, producer));
@@ -287,6 +295,7 @@ impl TermLoop<'_> {
                     from,
                     undone: None,
                     undone_load: None,
+                    map: None,
                 });
             }
         }
@@ -297,13 +306,21 @@ impl TermLoop<'_> {
         None
     }
 
-    fn start_scan(&mut self, request: TableRequest, plans: Vec<RebuildPlan>, at: Arc<Catalog>) {
+    fn start_scan(&mut self, request: TableRequest, mut plans: Vec<RebuildPlan>, at: Arc<Catalog>) {
         let Some(router) = self.sequencer.router.clone() else {
             let message = "the sequencer cannot read from shards";
             return request.fail(&Error::new(ErrorKind::Internal, message));
         };
         let tables = Vec::from_iter(plans.iter().map(|plan| plan.table.name.clone()));
-        for table in &tables {
+        for plan in &mut plans {
+            let table = &plan.table.name;
+            // A map may lack the winners that have expired.
+            let has_winners = !at.row_cutoffs.contains_key(table);
+            if plan.undone_load.is_some() && has_winners && at.level >= SAFE_DEFAULTS_LEVEL {
+                self.keys.maps.commit(&self.keys.committed);
+                let rows = at.rows_of(table).rows;
+                plan.map = self.keys.maps.take_for_undo(table, plan.from, rows);
+            }
             self.keys.maps.remove(table);
             self.keys.hinted.remove(table);
         }
@@ -450,7 +467,10 @@ async fn rebuild(
             None => empty_key_map(&catalog, &plan.table, plan.from),
         };
         let mut reader = KeyRebuild::of_map(map, &files.space);
-        if let Some(undone) = plan.undone {
+        let is_update = plan.map.is_some();
+        if let Some(map) = plan.map {
+            reader = KeyRebuild::of_undo(map, plan.undone.unwrap_or_default(), &files.space);
+        } else if let Some(undone) = plan.undone {
             let end = catalog.table_keys_end(&name).unwrap_or(LogIndex::ZERO);
             reader = reader.with_outranked(undone, RowSeq::end_of(end).0);
             let current = catalog.table_at(name.as_str(), catalog.applied);
@@ -477,7 +497,8 @@ async fn rebuild(
             .await?;
         let reader = router.read_keys(&catalog, &shards, reader).await?;
         let (map, outranked) = reader.finish();
-        info!(table = %name, keys = map.key_count(), after_index, "read the keys of a table");
+        let keys = map.key_count();
+        info!(table = %name, keys, after_index, is_update, "read the keys of a table");
         rebuilt.maps.push(map);
         rebuilt.changes.push(RowChange {
             outranked,

@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 use tagma_channels::{SecretValues, StoredSecrets};
 use tagma_core::{
-    catalog::NEXT_FILE_LEVEL,
+    catalog::SAFE_DEFAULTS_LEVEL,
     schema::{IdentifierType, Name, TableSchema},
 };
 
@@ -44,8 +44,8 @@ pub(crate) struct ImportScope {
     pub(crate) connected: Vec<Name>,
     /// The tables that a business event reads.
     pub(crate) event_tables: Vec<Name>,
-    /// Whether a table may declare `next_file`.
-    pub(crate) supports_next_file: bool,
+    /// Whether a table may declare `required`.
+    pub(crate) supports_required: bool,
 }
 
 impl ImportScope {
@@ -66,7 +66,7 @@ impl ImportScope {
             identifier_types: types.cloned().collect(),
             connected: connectors.map(|one| one.document.table).collect(),
             event_tables: events.flat_map(|one| one.tables()).cloned().collect(),
-            supports_next_file: catalog.level >= NEXT_FILE_LEVEL,
+            supports_required: catalog.level >= SAFE_DEFAULTS_LEVEL,
         })
     }
 }

@@ -49,6 +49,18 @@ pub(super) fn load_notes(catalog: &Catalog, table: &Name) -> BTreeMap<u64, LoadN
     notes.unwrap_or_default()
 }
 
+fn drop_oldest(notes: &mut BTreeMap<u64, LoadNote>) {
+    let mut settled = notes.values().filter(|note| !note.awaits_cover).count();
+    notes.retain(|_, note| {
+        let is_dropped = !note.awaits_cover && settled > NOTES_MAX;
+        settled -= usize::from(is_dropped);
+        !is_dropped
+    });
+    while notes.len() > NOTES_MAX + AWAITING_NOTES_MAX {
+        notes.pop_first();
+    }
+}
+
 impl IngestService {
     /// Adds what `note` says to the notes of `loads`. Does nothing below feature level 8.
     ///
@@ -95,19 +107,27 @@ impl IngestService {
         for load in loads {
             change(notes.entry(load.0).or_default());
         }
-        let mut settled = notes.values().filter(|note| !note.awaits_cover).count();
-        notes.retain(|_, note| {
-            let is_dropped = !note.awaits_cover && settled > NOTES_MAX;
-            settled -= usize::from(is_dropped);
-            !is_dropped
-        });
-        while notes.len() > NOTES_MAX + AWAITING_NOTES_MAX {
-            notes.pop_first();
-        }
+        drop_oldest(&mut notes);
         let body = serde_json::to_string(&notes);
         let body = body.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
         let change = RecordChange::put(format!("{NOTES_PREFIX}{table}"), Expected::Any, body);
         propose_accepted(&context.raft, Command::ChangeRecords(vec![change]), None).await?;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_parts_of_the_largest_export_keep_their_notes() {
+        let note = |load| LoadNote {
+            awaits_cover: (500..1_500).contains(&load),
+            ..LoadNote::default()
+        };
+        let mut notes = BTreeMap::from_iter((0..1_550).map(|load| (load, note(load))));
+        drop_oldest(&mut notes);
+        assert!(notes.into_keys().eq(450..1_550));
     }
 }

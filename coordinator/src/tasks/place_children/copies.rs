@@ -58,12 +58,11 @@ struct CopyRequest {
     copies: CopiedRows,
 }
 
-/// Copies the rows `due` of `child`, as they are at the index of `catalog`. Returns the index of
-/// the last write.
+/// Copies those of the rows `due` of `child` that are still in effect. Returns the index of the
+/// last write.
 #[tagma_macros::boxed]
 pub(super) async fn copy_rows(
     context: &Context,
-    catalog: &Catalog,
     parent: &TableSchema,
     child: &TableSchema,
     due: &RowSet,
@@ -83,6 +82,11 @@ pub(super) async fn copy_rows(
         let message = "unexpected outcome of opening a producer";
         return Err(Error::new(ErrorKind::Internal, message));
     };
+    // Such a write may just have been committed, and its originals must not be copied again.
+    context
+        .served_at(opened.index, BACKPRESSURE_TIMEOUT)
+        .await?;
+    let catalog = &context.catalog();
     let ingest = IngestService::new(context.clone());
     let mut written = LogIndex::ZERO;
     for rows in parts(due) {

@@ -80,8 +80,7 @@ impl RegroupedTables {
                 .finish();
             let next = Vec::from_iter(due.iter().take(PASS_ROWS_MAX));
             if !next.is_empty() {
-                let written =
-                    copy_rows(context, &catalog, table, table, &RowSet::of(&next)).await?;
+                let written = copy_rows(context, table, table, &RowSet::of(&next)).await?;
                 context.served_at(written, SERVED_TIMEOUT).await?;
             }
             if next.len() < PASS_ROWS_MAX {

@@ -193,7 +193,7 @@ impl Round<'_> {
         let mut written = LogIndex::ZERO;
         if !due.is_empty() {
             crash_point("children.after_scan");
-            written = copy_rows(context, catalog, &scan.parent, child, &due).await?;
+            written = copy_rows(context, &scan.parent, child, &due).await?;
         }
         if has_suppressed {
             written = written.max(erase_children(context, &child.name).await?);

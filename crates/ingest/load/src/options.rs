@@ -221,8 +221,10 @@ pub struct LoadOptions {
     pub exclude: Vec<String>,
     /// Columns that have another name in the table.
     pub rename: Vec<RenamedColumn>,
-    /// Whether a table that is made adds the columns that later files and streams have.
+    /// Whether an existing table gains the files' new columns, or a new one those of later files.
     pub add_columns: bool,
+    /// The columns of a new table without which a row is rejected.
+    pub required: Vec<Name>,
     /// Whether a null takes away what an earlier row gave.
     pub null_clears: bool,
     /// The column that is also `ts`.
@@ -293,6 +295,7 @@ impl LoadOptions {
             exclude: Vec::new(),
             rename: Vec::new(),
             add_columns: false,
+            required: Vec::new(),
             sensitivity: Vec::new(),
             null_clears: false,
             time: None,

@@ -81,8 +81,6 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         column_type,
     };
     TableSchema {
-        name: name(table_name),
-        kind,
         columns: vec![
             column("kind", ColumnType::Text),
             column("at", ColumnType::Timestamp),
@@ -99,26 +97,7 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         ],
         time: Some(name("at")),
         event: (kind == TableKind::Events).then(|| name("kind")),
-        timezone: None,
-        identifiers: Vec::new(),
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name(table_name), kind)
     }
 }
 

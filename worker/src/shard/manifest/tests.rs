@@ -40,34 +40,12 @@ fn checkpoint() -> Checkpoint {
         links_removal: None,
     };
     let schema = TableSchema {
-        name: name("orders"),
-        kind: TableKind::Events,
         columns: vec![Column {
             name: name("paid_at"),
             column_type: ColumnType::Timestamp,
         }],
         time: Some(name("paid_at")),
-        event: None,
-        timezone: None,
-        identifiers: Vec::new(),
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name("orders"), TableKind::Events)
     };
     let mut checkpoint = Checkpoint::empty(shard, ShardEpoch(7));
     checkpoint.manifest.flushed = LogIndex(42);

@@ -3,7 +3,7 @@
 use tagma_core::{
     OneId,
     journal::IDENTITIES,
-    schema::{Column, ColumnType, ExperimentForm, Name, TableKind, TableLabels, TableSchema},
+    schema::{Column, ColumnType, ExperimentForm, Name, TableKind, TableSchema},
 };
 
 use super::{
@@ -148,34 +148,11 @@ impl KeyReader {
     pub(super) fn table() -> TableSchema {
         let name = |text: &str| Name::new(text).expect("a valid name");
         TableSchema {
-            name: name(IDENTITIES),
-            kind: TableKind::Events,
             columns: vec![Column {
                 name: name("value"),
                 column_type: ColumnType::Text,
             }],
-            time: None,
-            event: None,
-            timezone: None,
-            identifiers: Vec::new(),
-            keep_ids: false,
-            key: Vec::new(),
-            version: None,
-            patterns: Vec::new(),
-            sensitivity: Vec::new(),
-            display_names: Default::default(),
-            labels: TableLabels::default(),
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(name(IDENTITIES), TableKind::Events)
         }
     }
 

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     Message, message,
-    schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
+    schema::{Column, ColumnType, Name, TableKind, TableSchema},
     segment::{BindError, Scalar, Scope},
 };
 
@@ -363,30 +363,8 @@ impl TableSchema {
 
 fn events_table(name: Name, columns: Vec<Column>) -> TableSchema {
     TableSchema {
-        name,
-        kind: TableKind::Events,
         columns,
         time: Some(fixed_name(TS)),
-        event: None,
-        timezone: None,
-        identifiers: Vec::new(),
-        keep_ids: false,
-        key: Vec::new(),
-        version: None,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: BTreeMap::new(),
-        labels: TableLabels::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name, TableKind::Events)
     }
 }

@@ -278,6 +278,9 @@ impl ApplyDocuments {
     /// The feature level that everything but records and identifier types needs. Higher levels are
     /// tested first.
     fn definitions_level(&self) -> u32 {
+        if self.tables.iter().any(|table| !table.required.is_empty()) {
+            return SAFE_DEFAULTS_LEVEL;
+        }
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;
         }

@@ -108,6 +108,7 @@ impl Catalog {
         let mut tables = Vec::from_iter(defined.iter().chain(others).cloned());
         for table in &mut tables {
             self.complete_guests(table);
+            self.complete_row_key(table);
         }
         for position in 0..tables.len() {
             let parent = tables[position].parent.as_ref();
@@ -116,6 +117,21 @@ impl Catalog {
             }
         }
         tables
+    }
+
+    /// Keeps new columns out of a computed key, so that a row which is exported again with them has
+    /// the key of its stored version.
+    fn complete_row_key(&self, table: &mut TableSchema) {
+        let current = self.tables.get(&table.name).and_then(History::current);
+        let Some(current) = current.filter(|current| current.has_computed_key()) else {
+            return;
+        };
+        let omits_new = self.level >= SAFE_DEFAULTS_LEVEL && self.rows_of(&table.name).rows > 0;
+        let is_omitted = |name: &&Name| {
+            current.row_key_omits.contains(name) || (omits_new && !current.accepts(name))
+        };
+        let names = table.source_columns().map(|column| &column.name);
+        table.row_key_omits = names.filter(is_omitted).cloned().collect();
     }
 
     /// Gives a table with guests what its document cannot state.
@@ -142,10 +158,10 @@ impl Catalog {
             .current_tables()
             .filter(|_| self.level >= SAFE_DEFAULTS_LEVEL);
         tables.find_map(|table| {
-            let guests = table
-                .guests
-                .as_ref()
-                .filter(|_| table.has_table_keys() && table.time.is_some())?;
+            // In a table that has lost its keys, an undo would bring back the copied rows.
+            let can_move = table.time.is_some()
+                && (table.has_table_keys() || self.table_keys_end(&table.name).is_none());
+            let guests = table.guests.as_ref().filter(|_| can_move)?;
             let key = self.order_key(table)?;
             let is_divided = guests.columns().iter().any(|name| !key.contains(name));
             let has_name_clash = table

@@ -125,6 +125,8 @@ impl Definition for TableSchema {
             guests,
             derivation: _,
             next_file,
+            required,
+            row_key_omits: _,
         } = self;
         let columns = self
             .declared_columns()
@@ -173,6 +175,7 @@ impl Definition for TableSchema {
         said.extend(names(&labels.display));
         said.extend(entries("column_display", &displays(&labels.columns)));
         said.extend(entries("event_display", &displays(&labels.events)));
+        said.extend(list("required", required));
         said.extend(list("widen", &Vec::from_iter(widen)));
         said.extend(add_columns.then(|| ("add_columns", "true".to_owned())));
         said

@@ -26,13 +26,14 @@ const PARENT_KEYS: [&str; 6] = [
 ];
 
 /// The keys that an array table does not have either, because it stores nothing.
-const STORAGE_KEYS: [&str; 6] = [
+const STORAGE_KEYS: [&str; 7] = [
     "kind",
     "key",
     "key_scope",
     "version",
     "add_columns",
     "widen",
+    "required",
 ];
 
 const PARENT_HINT: &str = "for example {table: orders, on: {order_id: order_id}}";
@@ -68,9 +69,9 @@ impl<'t> ParentClause<'t> {
             targets,
             tables,
         };
-        reject_keys(fields, PARENT_KEYS, "its parent decides that");
+        reject_keys(fields, &PARENT_KEYS, "its parent decides that");
         if clause.is_array() {
-            reject_keys(fields, STORAGE_KEYS, "an array table stores no rows");
+            reject_keys(fields, &STORAGE_KEYS, "an array table stores no rows");
         }
         Some(clause)
     }
@@ -219,7 +220,7 @@ fn link(fields: &mut Fields<'_>, targets: &mut Vec<Name>) -> Option<ParentLink> 
     }
 }
 
-fn reject_keys(fields: &mut Fields<'_>, keys: [&'static str; 6], reason: &str) {
+fn reject_keys(fields: &mut Fields<'_>, keys: &[&'static str], reason: &str) {
     for key in keys {
         if let Some(line) = fields.discard(key) {
             let problem = message!(

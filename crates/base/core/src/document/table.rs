@@ -78,12 +78,11 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
     } else {
         check_dropped(fields, &columns, &identifiers);
     }
-    let widened = widened(fields, &columns);
+    let widened = listed_columns(fields, "widen", &columns);
+    let required = listed_columns(fields, "required", &columns);
     let next_file_line = fields.line_of("next_file");
     let next_file = next_file(fields, &columns);
     let mut table = TableSchema {
-        name: name?,
-        kind: kind?,
         columns: columns.into_iter().map(|(column, _)| column).collect(),
         time: time.map(|(name, _)| name),
         event: event.map(|(name, _)| name),
@@ -101,12 +100,10 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
         decimal_mark,
         date_order,
         max_age,
-        widen: Default::default(),
-        outcome_filter: None,
-        parent: None,
         guests,
-        derivation: None,
         next_file,
+        required,
+        ..TableSchema::new(name?, kind?)
     };
     if let Some(parent) = &parent {
         parent.attach(fields, &mut table)?;
@@ -120,9 +117,13 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
     Some(table)
 }
 
-fn widened(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<Name> {
+fn listed_columns(
+    fields: &mut Fields<'_>,
+    key: &'static str,
+    columns: &[(Column, u32)],
+) -> Vec<Name> {
     let mut names = Vec::new();
-    for (text, line) in fields.lines("widen") {
+    for (text, line) in fields.lines(key) {
         match columns
             .iter()
             .find(|(one, _)| one.name.as_str() == text.to_lowercase())
@@ -130,7 +131,7 @@ fn widened(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<Name> {
             Some((column, _)) => names.push(column.name.clone()),
             None => fields.fault(
                 line,
-                format!("`widen` lists `{text}`, which is not in `columns`"),
+                format!("`{key}` lists `{text}`, which is not in `columns`"),
                 "",
             ),
         }

@@ -454,6 +454,8 @@ impl ToDocument for TableSchema {
             guests,
             derivation: _,
             next_file,
+            required,
+            row_key_omits: _,
         } = self;
         let TableLabels {
             display,
@@ -489,6 +491,7 @@ impl ToDocument for TableSchema {
             .with("keep_ids", Node::Flag(*keep_ids))
             .with("add_columns", Node::Flag(*add_columns))
             .with("columns", map(columns))
+            .with("required", list(required))
             .with("widen", list(widen))
             .with("patterns", map(patterns))
             .with("sensitivity", map(levels))

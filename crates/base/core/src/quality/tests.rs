@@ -249,36 +249,15 @@ fn shares_are_shown_as_neither_none_nor_all_unless_they_are() {
 #[test]
 fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
     let table = TableSchema {
-        name: name("t"),
-        kind: TableKind::Events,
         columns: (0..300)
             .map(|number| Column {
                 name: name(&format!("c{number}")),
                 column_type: ColumnType::Int,
             })
             .collect(),
-        time: None,
-        event: None,
-        timezone: None,
         identifiers: vec![(name("phone"), name("mobile"))],
-        keep_ids: false,
         patterns: vec![(name("c1"), "x".to_owned())],
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name("t"), TableKind::Events)
     };
     let told = |text: &str| ColumnProfile {
         min: Some("13800138000".to_owned()),

@@ -69,6 +69,9 @@ pub enum ScannedRows {
     Deletions,
     /// The deletion markers, and the rows that no other row with the same table-wide key outranks.
     NotOutranked,
+    /// The rows whose rank an undo can change: the deletion markers, the outranked rows, and those
+    /// in these half-open ranges of `_seq`. Needs feature level 9.
+    Reranked(Vec<(i64, i64)>),
     /// As `All`, without the rows that have expired.
     Unexpired,
     /// Only the column `oneid`, with each person who has a row at least once. Expired rows count.

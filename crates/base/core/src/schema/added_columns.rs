@@ -75,6 +75,11 @@ impl TableSchema {
         }
     }
 
+    /// Whether a load may add columns. Without `add_columns`, it does so only on request.
+    pub fn allows_new_columns(&self) -> bool {
+        self.add_columns || self.next_file.is_some()
+    }
+
     /// Whether `name` is a stored column or an identifier column.
     pub fn accepts(&self, name: &Name) -> bool {
         let mut identifiers = self.identifiers.iter();
@@ -123,7 +128,7 @@ impl TableSchema {
                 && new.name.as_str() == CLEAR_COLUMN
                 && new.column_type == ColumnType::Text
         };
-        if !self.add_columns && !matches!(columns, [only] if is_clear(only)) {
+        if !self.allows_new_columns() && !matches!(columns, [only] if is_clear(only)) {
             return Err(AddColumnError::NotAllowed(self.name.clone()));
         }
         let mut table = self.clone();

@@ -232,6 +232,8 @@ impl TableSchema {
             guests: None,
             derivation: Some(Arc::new(derivation)),
             next_file: None,
+            required: Vec::new(),
+            row_key_omits: Vec::new(),
             ..self.clone()
         }
     }

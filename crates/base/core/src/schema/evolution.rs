@@ -359,31 +359,10 @@ mod tests {
             column_type: *column_type,
         });
         TableSchema {
-            name: name("t"),
-            kind: TableKind::Keyed,
             columns: columns.collect(),
-            time: None,
-            event: None,
-            timezone: None,
             identifiers: vec![(name("phone"), name("mobile"))],
-            keep_ids: false,
-            patterns: Vec::new(),
-            sensitivity: Vec::new(),
-            display_names: Default::default(),
-            labels: Default::default(),
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
             key: vec![name("a")],
-            version: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(name("t"), TableKind::Keyed)
         }
     }
 

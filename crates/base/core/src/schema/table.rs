@@ -318,6 +318,13 @@ pub struct TableSchema {
     /// What a later file means for the stored rows. `None`: its rows are added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_file: Option<super::NextFile>,
+    /// The columns without which a row is rejected.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub required: Vec<Name>,
+    /// The columns that a computed key ignores, because they were added after the first rows. The
+    /// catalog sets them, and documents have no key for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub row_key_omits: Vec<Name>,
 }
 
 /// The display names of a table, its columns and its events, each by language code.
@@ -339,6 +346,39 @@ impl TableLabels {
 }
 
 impl TableSchema {
+    /// A table without columns or settings.
+    pub fn new(name: Name, kind: TableKind) -> Self {
+        Self {
+            name,
+            kind,
+            columns: Vec::new(),
+            time: None,
+            event: None,
+            timezone: None,
+            identifiers: Vec::new(),
+            keep_ids: false,
+            key: Vec::new(),
+            version: None,
+            patterns: Vec::new(),
+            sensitivity: Vec::new(),
+            display_names: BTreeMap::new(),
+            labels: TableLabels::default(),
+            add_columns: false,
+            key_scope: None,
+            decimal_mark: None,
+            date_order: None,
+            widen: BTreeSet::new(),
+            max_age: None,
+            outcome_filter: None,
+            parent: None,
+            guests: None,
+            derivation: None,
+            next_file: None,
+            required: Vec::new(),
+            row_key_omits: Vec::new(),
+        }
+    }
+
     /// The stored column of that name.
     pub fn column(&self, name: &str) -> Option<&Column> {
         self.columns.iter().find(|c| c.name.as_str() == name)

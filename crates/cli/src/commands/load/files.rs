@@ -167,7 +167,7 @@ pub(crate) struct LoadArgs {
     /// Name in the table for a column of the file; can be repeated
     #[arg(long, value_name = "HEADER=NAME")]
     rename: Vec<RenamedColumn>,
-    /// Let the table that --create creates add the columns that later files and streams have
+    /// Add the new columns to a table with `next_file`; with --create, those of all later files
     #[arg(long)]
     add_columns: bool,
     /// In an attributes table, let an empty field clear the earlier value instead of keeping it
@@ -494,6 +494,7 @@ impl LoadArgs {
             exclude: self.exclude.clone(),
             rename: self.rename.clone(),
             add_columns: self.add_columns,
+            required: Vec::new(),
             null_clears: self.null_clears,
             create: self.create,
             format: self.format.map(FileFormat::format),

@@ -58,6 +58,11 @@ fn offset_after(flags: u8) -> usize {
 }
 
 impl KeyState<'_> {
+    /// Whether the key has no rows left, as after an undo.
+    pub(super) fn is_empty(&self) -> bool {
+        self.reset.is_none() && self.winner.is_none()
+    }
+
     /// Whether the reset or the winner outranks `row`.
     pub(super) fn outranks(&self, row: &Candidate<'_>) -> bool {
         self.reset.is_some_and(|seq| seq > row.arrived())

@@ -163,11 +163,36 @@ impl KeyMap {
         row.is_deletion && row.version == Cell::Null && self.table.rank_column().is_some()
     }
 
-    fn state(&self, key: KeyHash) -> Option<KeyState<'_>> {
+    fn entry(&self, key: KeyHash) -> Option<Entry<'_>> {
         let entry = self.recent.get(key);
         let entry = entry.or_else(|| self.frozen.as_ref()?.get(key));
-        let entry = entry.or_else(|| self.stored.generations().find_map(|one| one.get(key)));
-        entry.map(Entry::state)
+        entry.or_else(|| self.stored.generations().find_map(|one| one.get(key)))
+    }
+
+    fn state(&self, key: KeyHash) -> Option<KeyState<'_>> {
+        Some(self.entry(key)?.state()).filter(|state| !state.is_empty())
+    }
+
+    /// Whether an undo is cheaper with [`crate::KeyRebuild::of_undo`], which reads the outranked
+    /// rows twice, than with a new map. The table has `rows` rows from the `_seq` `from` on.
+    pub(super) fn suits_undo(&self, from: i64, rows: u64) -> bool {
+        self.frozen.is_none() && self.from == from && rows <= 2 * self.keys
+    }
+
+    /// Keeps of a key's state only a winner that is a row and stays, so that the key's other rows
+    /// and deletions can be offered again.
+    pub(super) fn restart(&mut self, key: KeyHash, is_undone: &dyn Fn(i64) -> bool) {
+        let Some(mut state) = self.state(key) else {
+            return;
+        };
+        state.reset = None;
+        state
+            .winner
+            .take_if(|one| one.is_deletion || is_undone(one.seq));
+        let mut entry = Vec::new();
+        state.encode(key, &mut entry);
+        self.recent.set(key, &entry);
+        self.unsaved_rows += 1;
     }
 
     /// Brings the states of `keys` into the processor's cache. A lookup waits for memory up to
@@ -238,8 +263,9 @@ impl KeyMap {
         }
         self.unsaved_rows += 1;
         let mut buffer = std::mem::take(&mut self.buffer);
-        let known = self.state(row.key);
+        let known = self.entry(row.key).map(Entry::state);
         let is_new = known.is_none();
+        let known = known.filter(|state| !state.is_empty());
         let old = known.map_or(ParentState::Unknown, |state| state.parent_state());
         let mut state = known.unwrap_or_default();
         let loser = if self.is_reset(row) {
@@ -251,7 +277,9 @@ impl KeyMap {
         } else {
             state.winner.replace(*row)
         };
-        let loser = loser.filter(|one| !one.is_deletion).map(|one| one.seq);
+        // After a restart, the winner can be offered again.
+        let loser = loser.filter(|one| !one.is_deletion && one.seq != row.seq);
+        let loser = loser.map(|one| one.seq);
         let new = state.parent_state();
         state.encode(row.key, &mut buffer);
         self.recent.set(row.key, &buffer);

@@ -113,6 +113,13 @@ impl KeyMaps {
         self.0.remove(table);
     }
 
+    /// Removes and returns a table's map, if an undo should update it. The table has `rows` rows
+    /// from the `_seq` `from` on. Every batch must be committed and reported.
+    pub fn take_for_undo(&mut self, table: &Name, from: i64, rows: u64) -> Option<KeyMap> {
+        let map = self.0.remove(table)?.map;
+        map.suits_undo(from, rows).then_some(map)
+    }
+
     /// Drops the maps that do not fit their table's definition in `catalog`.
     pub fn retain_valid(&mut self, catalog: &Catalog) {
         self.0.retain(|name, tracked| {
@@ -230,13 +237,13 @@ impl BatchChanges {
         let deletions = stored.iter().filter(|one| write.is_deletion(one.row));
         let deletions = deletions.map(|one| base + one.number);
         changed.deletions.extend(deletions.clone());
+        // An events table has no map, and a map omits an original that it takes for a deletion.
+        changed.outranked.extend(write.copied_seqs());
         if !write.table.has_table_keys() {
             return Ok(());
         }
         // These markers belong to no person, so readers must not see them.
         changed.outranked.extend(deletions);
-        // The map would not report an original that it takes for a deletion.
-        changed.outranked.extend(write.copied_seqs());
         let tracked = maps.0.get_mut(&write.table.name);
         let tracked = tracked.ok_or_else(|| not_loaded(&write.table.name))?;
         let has_places = tracked.map.places.is_some();

@@ -8,8 +8,9 @@ use tagma_core::{
 
 use super::{
     checkpoint::KeySpace,
-    coverage::covers::Covers,
+    coverage::{covers::Covers, scanned::range_with},
     key_map::KeyMap,
+    places::PlacementHints,
     scans::{KeyReader, scan, visit_rows},
 };
 use crate::Result;
@@ -50,6 +51,8 @@ enum Step {
     Winners,
     /// Collects the ranked keys that have a covered row.
     CoveredWinners,
+    /// Restarts the keys that an undo can change, in a map that has all rows.
+    Restarts,
     /// The deletions without a version.
     Resets,
     /// The other deletions.
@@ -61,9 +64,10 @@ enum Step {
 }
 
 impl Step {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::Winners,
         Self::CoveredWinners,
+        Self::Restarts,
         Self::Resets,
         Self::Deletions,
         Self::Rows,
@@ -90,6 +94,18 @@ impl KeyRebuild {
         }
     }
 
+    /// Updates `map`, which has all rows, for the undo of those in the ranges `undone`, and computes
+    /// the outranked rows. It reads no other row that is in effect.
+    pub fn of_undo(mut map: KeyMap, undone: Vec<(i64, i64)>, space: &KeySpace) -> Self {
+        map.hints = PlacementHints::overflowed();
+        Self {
+            rows: ScannedRows::Reranked(undone.clone()),
+            undone,
+            resumes: None,
+            ..Self::of_map(map, space)
+        }
+    }
+
     /// Computes the outranked rows too, as if the rows in the ranges `undone` were gone. If the
     /// table's keys are per person, `table_keys_end` is the first `_seq` since they have been.
     #[must_use]
@@ -104,7 +120,8 @@ impl KeyRebuild {
 
     /// Whether the result depends on the table's coverages.
     pub fn needs_covers(&self) -> bool {
-        self.rows == ScannedRows::All || (self.map.places.is_some() && self.resumes.is_none())
+        self.rows != ScannedRows::NotOutranked
+            || (self.map.places.is_some() && self.resumes.is_none())
     }
 
     /// Hides the rows that `covers` hide. They must have read their orders.
@@ -143,6 +160,7 @@ impl KeyRebuild {
                     covers.map(|_| ScannedRows::All)?
                 }
             }
+            Step::Restarts if matches!(self.rows, ScannedRows::Reranked(_)) => self.rows.clone(),
             Step::Resets | Step::Deletions => ScannedRows::Deletions,
             Step::Rows
                 if self.table_keys_end.is_none()
@@ -151,10 +169,10 @@ impl KeyRebuild {
             {
                 self.rows.clone()
             }
-            Step::CoveredParents if covers.is_some() && self.rows != ScannedRows::All => {
+            Step::CoveredParents if covers.is_some() && self.rows == ScannedRows::NotOutranked => {
                 ScannedRows::All
             }
-            Step::Rows | Step::CoveredParents => return None,
+            Step::Restarts | Step::Rows | Step::CoveredParents => return None,
         };
         let resumed = self.resumes.map_or(0, |index| RowSeq::end_of(index).0);
         Some(KeyScan {
@@ -176,8 +194,7 @@ impl KeyRebuild {
             self.covers.as_ref(),
             &mut |map, scanned| {
                 let row = &scanned.candidate;
-                let next = undone.partition_point(|(_, end)| *end <= row.seq);
-                let is_undone = undone.get(next).is_some_and(|(start, _)| *start <= row.seq);
+                let is_undone = range_with(undone, row.seq).is_some();
                 let competes = end.is_none() || !scanned.has_person;
                 let is_marker = competes && row.is_deletion;
                 let is_due = match step {
@@ -231,6 +248,12 @@ impl KeyReader for KeyRebuild {
                     }
                 })?;
                 return keys.spill(&self.space, true);
+            }
+            (Some(Step::Restarts), _) => {
+                let is_undone = |seq| range_with(&self.undone, seq).is_some();
+                visit_rows(&mut self.map, rows, None, &mut |map, scanned| {
+                    map.restart(scanned.candidate.key, &is_undone);
+                })?;
             }
             (Some(Step::CoveredParents), _) => {
                 visit_rows(

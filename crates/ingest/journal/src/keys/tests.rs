@@ -175,6 +175,30 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
             let shown: BTreeSet<i64> = shown.filter(|seq| !outranked.contains(*seq)).collect();
             assert_eq!(shown, in_effect(&all), "seed {seed}, batch {chain}");
         }
+        maps.commit(&in_flight);
+        if let Some(flush) = flush {
+            maps.adopt(&flush, &flush.write(&space).expect("written"));
+        }
+        // An undo that updates the map reads only its own rows and the outranked ones.
+        let mut map = maps.take_for_undo(&table.name, 0, 0).expect("a map");
+        let mut outranked = hidden.at(LogIndex(99)).outranked().clone();
+        let mut rest = all.clone();
+        for undone in [all[66].seq..all[78].seq, all[6].seq..all[66].seq] {
+            let mut undo = KeyRebuild::of_undo(map, vec![(undone.start, undone.end)], &space);
+            let mut reranked = rest.clone();
+            reranked.retain(|row| undone.contains(&row.seq) || outranked.contains(row.seq));
+            reranked.shuffle(&mut random);
+            read(&mut undo, &reranked).expect("read");
+            (map, outranked) = undo.finish();
+            rest.retain(|row| !undone.contains(&row.seq));
+            let shown = shown_arrivals(&rest, 0, &|seq| outranked.contains(seq));
+            let winners = map.winners().filter(|row| !row.is_deletion);
+            assert_eq!(BTreeSet::from_iter(shown), in_effect(&rest), "seed {seed}");
+            assert_eq!(
+                BTreeSet::from_iter(winners.map(|row| row.seq)),
+                in_effect(&rest)
+            );
+        }
         let (from, undone) = (all[12].seq, all[36].seq..all[60].seq);
         let mut rebuild = KeyRebuild::of_map(KeyMap::new(&table, from), &space)
             .with_outranked(vec![(undone.start, undone.end)], 0);

@@ -25,8 +25,8 @@ pub(super) struct Checks<'a> {
     /// The columns of the key of rows with one.
     key: Vec<(&'a Name, &'a ArrayRef)>,
     cleared: Option<Cleared<'a>>,
-    /// The time column, if a file replaces the rows of its dates.
-    range_time: Option<(&'a Name, &'a ArrayRef)>,
+    /// The required columns that have nulls.
+    required: Vec<(&'a Name, &'a ArrayRef)>,
     /// Whether every row is fit, found column by column: hardly ever are rows to be asked.
     all_fit: bool,
 }
@@ -34,19 +34,20 @@ pub(super) struct Checks<'a> {
 impl<'a> Checks<'a> {
     /// Those of stored columns of `table`.
     pub(crate) fn of(table: &'a TableSchema, columns: &'a RecordBatch) -> Self {
-        let key = table.key.iter();
-        let key = key.filter_map(|name| Some((name, columns.column_by_name(name.as_str())?)));
-        let key: Vec<_> = key.collect();
+        let column = |name: &'a Name| Some((name, columns.column_by_name(name.as_str())?));
+        let key = Vec::from_iter(table.key.iter().filter_map(column));
         let is_whole = key.iter().all(|(_, column)| column.null_count() == 0);
         let cleared = Cleared::of(table, columns);
         let is_fit = is_whole && cleared.as_ref().is_none_or(Cleared::is_fit);
         let is_range = matches!(table.next_file, Some(NextFile::Range { .. }));
+        // No corrected file would ever replace a row without a time.
         let time = table
             .time
-            .as_ref()
+            .iter()
             .filter(|_| is_range && table.parent.is_none());
+        let required = time.chain(&table.required).filter_map(column);
         Self {
-            range_time: time.and_then(|name| Some((name, columns.column_by_name(name.as_str())?))),
+            required: Vec::from_iter(required.filter(|(_, values)| values.null_count() > 0)),
             all_fit: is_fit && columns.columns().iter().all(has_only_good_values),
             columns,
             key,
@@ -64,13 +65,16 @@ impl<'a> Checks<'a> {
         bad.or_else(|| Some((Reason::Fields, self.cleared.as_ref()?.unfit(row)?)))
     }
 
-    /// Why a row without a time is rejected: no corrected file would ever replace it.
-    pub(super) fn undated(&self, row: usize) -> Option<(Reason, Message)> {
-        let (name, _) = self.range_time.filter(|(_, times)| times.is_null(row))?;
+    /// Why a row is rejected that lacks a required value.
+    pub(super) fn incomplete(&self, row: usize) -> Option<(Reason, Message)> {
+        let (column, _) = self
+            .required
+            .iter()
+            .find(|(_, values)| values.is_null(row))?;
         let message = message!(
-            "row_no_time",
-            "time column `{column}` is empty",
-            column = name
+            "row_no_value",
+            "required column `{column}` is empty",
+            column
         );
         Some((Reason::Value, message))
     }

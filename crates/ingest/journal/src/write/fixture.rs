@@ -29,31 +29,7 @@ pub(crate) fn identifier(type_number: u16, number: u32) -> RowIdentifier {
 /// A write under epoch 1 that counts as `bytes`.
 pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite {
     let table = TableSchema {
-        name: Name::new("t").expect("a name"),
-        kind: TableKind::Events,
-        columns: Vec::new(),
-        time: None,
-        event: None,
-        timezone: None,
-        identifiers: Vec::new(),
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(Name::new("t").expect("a name"), TableKind::Events)
     };
     let raw = RawWrite {
         producer: ProducerId(producer),

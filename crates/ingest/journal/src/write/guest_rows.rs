@@ -76,7 +76,8 @@ pub(super) fn drop_outdated_copies(
     keys: &KeyMaps,
 ) -> crate::Result<()> {
     for write in writes {
-        if write.copied().is_some() && write.table.has_regrouped_guests() {
+        let table = &write.table;
+        if write.copied().is_some() && table.has_regrouped_guests() && table.has_table_keys() {
             write.retain_rows(keys.winning_originals(write)?)?;
             write.ends.truncate(write.source_rows.len());
         }
@@ -94,7 +95,7 @@ pub struct MisplacedGuests {
 }
 
 impl MisplacedGuests {
-    /// For a table with table-wide keys.
+    /// For a table with guests.
     pub fn new(catalog: &Catalog, table: &TableSchema) -> Self {
         let by = table
             .guests

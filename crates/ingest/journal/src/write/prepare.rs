@@ -134,19 +134,22 @@ impl<'a> Preparer<'a> {
         let capacity = rows.num_rows() * identifier_columns.len();
         write.identifiers.reserve(capacity);
         let checks = Checks::of(&table, columns);
-        let needs_times = self.catalog.level >= SAFE_DEFAULTS_LEVEL && !is_copy;
+        let checks_required = self.catalog.level >= SAFE_DEFAULTS_LEVEL && !is_copy;
         let mut counts = Vec::with_capacity(rows.num_rows());
         let mut tally = Tally::new(identifier_columns.len());
         for (row, number) in numbers.into_iter().enumerate() {
             let verdict = match checks.unfit(row) {
                 Some(unfit) => Err(unfit),
+                None if let Some(reason) = checks.incomplete(row)
+                    && checks_required
+                    && deleted.get(row) != Some(&true) =>
+                {
+                    Err(reason)
+                }
                 None if !is_resolved && !is_child => Ok(()),
                 // It deletes the key whoever has it, so its identifiers are ignored.
                 None if deleted.get(row) == Some(&true) && table.has_table_keys() => {
                     deletions::check_table_wide(write, columns, row)
-                }
-                None if let Some(reason) = checks.undated(row).filter(|_| needs_times) => {
-                    Err(reason)
                 }
                 None if is_child => child_rows::check_parent_key(&table, columns, row),
                 None if identify(row, &identifier_columns, &mut write.identifiers, &mut tally) => {

@@ -180,6 +180,16 @@ impl PreparedWrite {
             && (self.types.ptr_eq(&catalog.identifiers) || self.types == catalog.identifiers)
     }
 
+    /// Whether its rows are copies of events whose load has been undone since they were read. In
+    /// other tables, the key map drops such copies.
+    pub fn copies_undone_events(&self, catalog: &Catalog) -> bool {
+        let load = self
+            .copied()
+            .and_then(|copies| catalog.producers.get(&copies.of?));
+        let load = load.and_then(|producer| producer.load.as_ref());
+        !self.table.has_table_keys() && load.is_some_and(|load| load.undone.is_some())
+    }
+
     /// Where the sender stands in its source once the rows are taken, if it tells.
     pub fn position(&self) -> Option<&str> {
         self.raw.position.as_deref()

@@ -20,8 +20,6 @@ fn table() -> TableSchema {
         scale: 2,
     };
     TableSchema {
-        name: name("t"),
-        kind: TableKind::Events,
         columns: vec![
             column("ok", ColumnType::Bool),
             column("n", ColumnType::Int),
@@ -31,28 +29,8 @@ fn table() -> TableSchema {
             column("at", ColumnType::Timestamp),
             column("note", ColumnType::Text),
         ],
-        time: None,
-        event: None,
-        timezone: None,
         identifiers: vec![(name("crm_id"), name("who"))],
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name("t"), TableKind::Events)
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! It is a digest of a row's values and of the number of identical rows before it in its file. The
 //! same row has the same key in every export, whatever the order of the rows and columns, and
-//! identical rows of one file stay distinct. Stored keys depend on every detail of this:
+//! identical rows of one file stay distinct. The table's `row_key_omits` are ignored. Stored keys
+//! depend on every detail of this:
 //!
 //! | Digest | The first 16 bytes of BLAKE3 over |
 //! | --- | --- |
@@ -32,6 +33,7 @@ use tokio::{runtime::Handle, task::block_in_place};
 use super::{
     chunk::{Chunks, Read},
     clears::with_member,
+    corrections::RejectedRows,
 };
 use crate::{LoadError, table::plan::FilePlan};
 
@@ -100,6 +102,7 @@ pub(crate) struct ComputedKeyChunks {
     columns: Vec<(String, usize)>,
     occurrences: HashMap<RowDigest, u32>,
     secret: RowKeySecret,
+    letters: RejectedRows,
 }
 
 impl ComputedKeyChunks {
@@ -107,13 +110,15 @@ impl ComputedKeyChunks {
     pub(crate) fn new(file: Box<dyn Chunks>, plan: &FilePlan) -> Self {
         let names = plan.columns.iter().map(|column| column.name.to_string());
         let mut columns: Vec<(String, usize)> = names.zip(0..).collect();
-        columns.retain(|(name, _)| name != DELETED_COLUMN);
+        let is_omitted = |name: &str| plan.row_key_omits.iter().any(|one| one.as_str() == name);
+        columns.retain(|(name, _)| name != DELETED_COLUMN && !is_omitted(name));
         columns.sort();
         Self {
             file,
             columns,
             occurrences: HashMap::new(),
             secret: plan.row_key_secret.clone(),
+            letters: RejectedRows::new(plan),
         }
     }
 
@@ -157,7 +162,12 @@ impl Chunks for ComputedKeyChunks {
             inputs.push(self.next_input(values));
         }
         let keys = self.secret.keys(&inputs);
-        let keys = keys.map_err(|failure| LoadError::RowKeys(Box::new(failure)))?;
+        let mut keys = keys.map_err(|failure| LoadError::RowKeys(Box::new(failure)))?;
+        for row in (0..read.rows).filter(|row| rejected_rows.binary_search(row).is_err()) {
+            if let Some(key) = self.letters.take_corrected(&read.columns, row) {
+                keys[row] = key;
+            }
+        }
         for (letter, row) in read.rejected.iter_mut().zip(rejected_rows) {
             let key = Value::from(keys[row].as_str());
             if let Some(whole) = with_member(&letter.original, ROW_KEY_COLUMN, &key) {

@@ -8,7 +8,10 @@ use tagma_core::{
     schema::{Name, NextFile, TableSchema},
     time::print_timestamp,
 };
-use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::Load};
+use tagma_proto::pb::{
+    catalog::v1::ListTablesRequest,
+    ingest::v1::{ListDeadLettersRequest, Load},
+};
 
 use super::{
     attempt::{is_deletion, suffix},
@@ -192,6 +195,32 @@ impl TableHistory {
 }
 
 impl Run<'_> {
+    /// The dead letters of the last load that has some, if rows without a key are appended. Empty
+    /// if the caller may not read them.
+    pub(super) async fn correctable_letters(
+        &self,
+        table: &TableSchema,
+    ) -> Result<Vec<String>, Failure> {
+        if !self.options.appends || !table.has_computed_key() {
+            return Ok(Vec::new());
+        }
+        let connection = self.session.connection;
+        let history = TableHistory::read(connection, &table.name).await?;
+        let faulty = history.loads.iter().filter(|load| load.rejected > 0);
+        let Some(load) = faulty.map(|load| load.producer).max() else {
+            return Ok(Vec::new());
+        };
+        let request = ListDeadLettersRequest {
+            load,
+            ..ListDeadLettersRequest::default()
+        };
+        let letters = match connection.list_dead_letters(request).await {
+            Err(error) if error.kind == ErrorKind::PermissionDenied => Vec::new(),
+            listed => listed?.letters,
+        };
+        Ok(letters.into_iter().map(|letter| letter.original).collect())
+    }
+
     /// Reports `files` as already loaded if all of them are, and returns whether they are.
     pub(super) fn skip_loaded(&mut self, history: &TableHistory, files: &[Scanned]) -> bool {
         let loads = files.iter().map(|file| history.completed(&file.scan));

@@ -25,8 +25,6 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
     RowsBuilder::new(&StreamOptions {
         log_name: "kafka/main/t".to_owned(),
         table: TableSchema {
-            name: name("t"),
-            kind: TableKind::Events,
             columns: vec![
                 column("paid_at", ColumnType::Timestamp),
                 column(
@@ -38,27 +36,8 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
                 ),
             ],
             time: Some(name("paid_at")),
-            event: None,
-            timezone: None,
             identifiers: vec![(name("phone"), name("mobile"))],
-            keep_ids: false,
-            patterns: Vec::new(),
-            sensitivity: Vec::new(),
-            display_names: Default::default(),
-            labels: Default::default(),
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
-            key: Vec::new(),
-            version: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(name("t"), TableKind::Events)
         },
         zone: time::zone("Asia/Shanghai").expect("a zone"),
         ignores_unknown,

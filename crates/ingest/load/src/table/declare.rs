@@ -53,8 +53,9 @@ async fn declared(
     }
     let first_types = target::first_types(table);
     let added_identifiers = target::added_identifiers(table);
-    let table = target::from_wire(table)?;
+    let mut table = target::from_wire(table)?;
     target::check(options, &table)?;
+    table.add_columns |= options.add_columns;
     check_key_scope(options, &table)?;
     Ok(Some(Target {
         table,

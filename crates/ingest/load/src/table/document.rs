@@ -53,6 +53,9 @@ fn table_document(table: &TableSchema) -> String {
     if !table.key.is_empty() {
         text += &format!("key: {}\n", list(&table.key));
     }
+    if !table.required.is_empty() {
+        text += &format!("required: {}\n", list(&table.required));
+    }
     if !table.range_scope().is_empty() {
         text += &format!("range_scope: {}\n", list(table.range_scope()));
     }

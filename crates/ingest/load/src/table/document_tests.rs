@@ -25,38 +25,18 @@ fn table() -> TableSchema {
         scale: 2,
     };
     TableSchema {
-        name: name("purchases"),
-        kind: TableKind::Events,
         columns: vec![
             column("date", ColumnType::Date),
             column("yes", ColumnType::Int),
             column("金额", money),
         ],
         time: Some(name("date")),
-        event: None,
         timezone: Some("Asia/Shanghai".to_owned()),
         identifiers: vec![
             (name("phone"), name("mobile")),
             (name("crm_id"), name("crm_id")),
         ],
-        keep_ids: false,
-        patterns: Vec::new(),
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name("purchases"), TableKind::Events)
     }
 }
 

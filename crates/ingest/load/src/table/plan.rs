@@ -29,6 +29,10 @@ pub(crate) struct FilePlan {
     pub(crate) excluded: Vec<String>,
     /// The cluster's secret for a computed `_row_key`.
     pub(crate) row_key_secret: RowKeySecret,
+    /// The columns that a computed `_row_key` ignores.
+    pub(crate) row_key_omits: Vec<Name>,
+    /// The dead letters that the file may correct, as JSON objects.
+    pub(crate) letters: Vec<String>,
 }
 
 impl FilePlan {
@@ -128,7 +132,8 @@ pub(crate) fn plan_any_header(
     FilePlan {
         columns,
         excluded: scan.excluded.clone(),
-        row_key_secret: RowKeySecret::default(),
+        row_key_omits: table.row_key_omits.clone(),
+        ..FilePlan::default()
     }
 }
 

@@ -72,34 +72,26 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
     }
     let link = Vec::from_iter(options.on.iter().map(|one| one.column.clone()));
     Ok(TableSchema {
-        name: options.table.clone(),
-        kind,
         columns,
         time: options.time.clone(),
         event: options.event.clone(),
         timezone: options.timezone.clone(),
         identifiers: identifiers(options),
         keep_ids: options.keep_ids,
-        patterns: Vec::new(),
         sensitivity: options.sensitivity.clone(),
         key: options.key.clone(),
         version: options.version.clone(),
         display_names: display_names(options, scans),
-        labels: Default::default(),
         add_columns: options.add_columns,
         key_scope: next_file::implied_key_scope(options),
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
         parent: options.parent.clone().map(|table| Parent {
             table,
             link: ParentLink::Key(link),
         }),
         guests: (!options.guests_by.is_empty()).then(|| Guests::new(options.guests_by.clone())),
-        derivation: None,
         next_file: options.next_file.clone(),
+        required: options.required.clone(),
+        ..TableSchema::new(options.table.clone(), kind)
     })
 }
 

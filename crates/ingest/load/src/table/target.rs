@@ -108,6 +108,8 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         parent,
         guests: (!by.is_empty()).then(|| Guests::new(by)),
         derivation: None,
+        required: names(&table.required)?,
+        row_key_omits: names(&table.row_key_omits)?,
         next_file: NextFile::named(&table.next_file, names(&table.range_scope)?),
     })
 }
@@ -195,7 +197,7 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
             name
         )));
     }
-    if options.add_columns && !table.add_columns {
+    if options.add_columns && !table.allows_new_columns() {
         return Err(LoadError::Options(message!(
             "table_adds_no_columns",
             "table `{name}` does not add columns: set `add_columns: true` in its definition and \

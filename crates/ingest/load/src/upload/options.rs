@@ -156,6 +156,7 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
         mode: mode(target)?,
         next_file: next_file(target)?,
         appends: target.append,
+        add_columns: target.add_columns,
         allow_deletions: target.allow_deletions,
         rejects_deletions: target.reject_deletions,
         finds_duplicates: true,
@@ -184,6 +185,9 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
         options
             .on
             .push(link.map_err(|why| invalid("parent_columns", why))?);
+    }
+    for name in &target.required {
+        options.required.push(column("required", name)?);
     }
     for name in &target.guests_by {
         options.guests_by.push(column("guests_by", name)?);

@@ -97,6 +97,9 @@ pub(super) fn table_document(
     if !table.guests_by.is_empty() {
         text += &format!("guests: {{by: {}}}\n", list(&table.guests_by));
     }
+    if !table.required.is_empty() {
+        text += &format!("required: {}\n", list(&table.required));
+    }
     if table.keeps_identifiers() {
         text.push_str("keep_ids: true\n");
     }

@@ -49,6 +49,8 @@ fn table(table: &str, sample: usize) -> PlannedTable {
         parent: None,
         lookups: Vec::new(),
         guests_by: Vec::new(),
+        required: Vec::new(),
+        gains_columns: false,
         excluded: Vec::new(),
         sensitive: Vec::new(),
         is_state: None,

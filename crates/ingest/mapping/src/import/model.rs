@@ -55,6 +55,10 @@ pub struct PlannedTable {
     pub lookups: Vec<TableLink>,
     /// The columns that the rows of a guest's order share. Empty: it has no guests.
     pub guests_by: Vec<Name>,
+    /// The columns without which a row is rejected.
+    pub required: Vec<Name>,
+    /// Whether it exists, and gains columns from its sources.
+    pub gains_columns: bool,
     /// The columns that are never loaded, such as passwords.
     pub excluded: Vec<Name>,
     /// The stored columns with personal data.

@@ -72,6 +72,10 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
         let mut table = new_table(&sources, &decisions, position);
         if let Some(existing) = source.existing {
             keep_definition(&mut table, existing, request.tables);
+            let exports = source.samples.iter().map(|one| &request.samples[*one]);
+            let mut names = exports.flat_map(|one| &one.columns).map(|one| &one.name);
+            table.gains_columns = existing.allows_new_columns()
+                && names.any(|name| !existing.accepts(name) && !table.excluded.contains(name));
         }
         loaded.push(LoadedTable { source, table });
     }
@@ -148,6 +152,8 @@ fn new_table(sources: &[Source<'_>], decisions: &[Decision], position: usize) ->
         parent: decision.parent.map(table_link),
         lookups: Vec::from_iter(lookups.into_iter().map(table_link)),
         guests_by: Vec::new(),
+        required: Vec::new(),
+        gains_columns: false,
         excluded: source.excluded.clone(),
         sensitive: Vec::new(),
         is_state: is_state(source).filter(|_| is_activity),

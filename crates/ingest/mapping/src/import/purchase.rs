@@ -26,6 +26,9 @@ use crate::events::{
     suggested_class, words,
 };
 
+/// If more rows lack an amount, the source omits it on purpose.
+const BLANK_AMOUNTS_PERCENT_MAX: usize = 10;
+
 /// The inputs for proposing the purchase after the loads.
 #[derive(Debug, Clone, Default)]
 pub struct PurchaseHints {
@@ -37,6 +40,8 @@ pub struct PurchaseHints {
     pub yaml: String,
     /// See [`unclassified_statuses`].
     pub unclassified: Vec<StatusTotal>,
+    /// By table, the column with the amount that each of its rows should have.
+    pub line_amounts: BTreeMap<Name, Name>,
 }
 
 /// The hints for `model.purchase_tables`. They are empty if the samples give no purchase: the
@@ -69,7 +74,10 @@ pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Res
         }
     }
     classify(&mut proposal.event, &statuses)?;
+    let sources = proposal.event.sources.iter();
+    let amounts = sources.filter_map(|one| Some((one.table.clone(), host.line_amount(one)?)));
     Ok(PurchaseHints {
+        line_amounts: amounts.collect(),
         unclassified: unclassified_statuses(model, samples, &proposal.event),
         answers: request.answers,
         statuses,
@@ -186,6 +194,25 @@ impl SampleHost<'_> {
     fn cells(&self, table: &Name, column: &Name) -> &[String] {
         let column = self.column(table, column);
         column.map(|one| one.values.as_slice()).unwrap_or_default()
+    }
+
+    /// The column of a source's amount, unless many rows lack it, or only one row per order has it.
+    fn line_amount(&self, source: &EventSource) -> Option<Name> {
+        let Scalar::Column(amount) = source.amount.as_ref()? else {
+            return None;
+        };
+        let amounts = self.cells(&source.table, &amount.name);
+        let key = source.occurrence.iter();
+        let key = Vec::from_iter(key.map(|name| self.cells(&source.table, name)));
+        let order = |row: &usize| Vec::from_iter(key.iter().map(|cells| cells.get(*row)));
+        let (blank, filled): (Vec<usize>, Vec<usize>) =
+            (0..amounts.len()).partition(|row| amounts[*row].is_empty());
+        let orders = BTreeSet::from_iter(filled.iter().map(order));
+        let is_total = !blank.is_empty()
+            && orders.len() == filled.len()
+            && blank.iter().all(|row| orders.contains(&order(row)));
+        let is_usual = 100 * blank.len() <= BLANK_AMOUNTS_PERCENT_MAX * amounts.len();
+        (is_usual && !is_total && !filled.is_empty()).then(|| amount.name.clone())
     }
 
     fn schemas(&self) -> Vec<TableSchema> {

@@ -63,7 +63,9 @@ pub fn scan_keys(
     match scan.rows {
         ScannedRows::Deletions if !has_deletions => return Ok(stream::empty().boxed()),
         ScannedRows::Erased if !erased.hides_rows() => return Ok(stream::empty().boxed()),
-        ScannedRows::NotOutranked => hidden = table.hidden.at(table.index),
+        ScannedRows::NotOutranked | ScannedRows::Reranked(_) => {
+            hidden = table.hidden.at(table.index)
+        }
         _ => {}
     }
     // The reader needs the accounts to tell which people a deletion has left in the table.
@@ -82,7 +84,21 @@ pub fn scan_keys(
         };
         table.erased = Arc::default();
         let runs = &mut table.runs;
-        runs.retain(|run| run.seq().is_some_and(|seq| seq.max >= scan.from));
+        let may_have_rows = |min: i64, max: i64| match &scan.rows {
+            _ if erased.hides_rows() || deletions.overlaps(min, max) => true,
+            ScannedRows::Deletions => false,
+            ScannedRows::Reranked(ranges) => {
+                hidden.outranked().overlaps(min, max)
+                    || ranges
+                        .iter()
+                        .any(|(start, end)| *start <= max && min < *end)
+            }
+            _ => true,
+        };
+        runs.retain(|run| {
+            let seq = run.seq().filter(|seq| seq.max >= scan.from);
+            seq.is_some_and(|seq| may_have_rows(seq.min, seq.max))
+        });
     }
     let mut columns = vec![ONEID.to_owned(), SEQ.to_owned()];
     let ranking = scan.table.key.iter().chain(scan.table.rank_column());
@@ -129,6 +145,15 @@ impl KeyFilter {
             ScannedRows::All | ScannedRows::NotOutranked => self.hidden.shows_each(seqs),
             ScannedRows::Unexpired | ScannedRows::People => self.hidden.shows_each(seqs),
             ScannedRows::Deletions | ScannedRows::Planned { .. } => vec![false; seqs.len()],
+            ScannedRows::Reranked(ref ranges) => {
+                let is_listed = |seq: i64| {
+                    let next = ranges.get(ranges.partition_point(|(_, end)| *end <= seq));
+                    next.is_some_and(|(start, _)| *start <= seq)
+                };
+                let rows = seqs.iter().zip(self.hidden.shows_each(seqs));
+                rows.map(|(seq, shows)| *seq >= self.scan.from && (!shows || is_listed(*seq)))
+                    .collect()
+            }
             ScannedRows::Erased => {
                 let people = &self.erased.unpurged().people;
                 people.contains_each(numbers(batch, ONEID)?.values())

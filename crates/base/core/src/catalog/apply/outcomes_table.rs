@@ -4,8 +4,6 @@
 //! gets the first free one when the first channel, campaign or slot is stored. Every coordinator
 //! derives the schema from this code, so changing the schema needs a new kind of log entry.
 
-use std::collections::BTreeMap;
-
 use super::super::{
     outcome::{Outcome, Refusal},
     state::{Catalog, ProducerId},
@@ -15,7 +13,7 @@ use crate::{
     id::LogIndex,
     limits::OUTCOMES_TABLE,
     message,
-    schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
+    schema::{Column, ColumnType, Name, TableKind, TableSchema},
 };
 
 /// The name of the producer of the table's rows. No stream or load can have this name.
@@ -61,31 +59,10 @@ impl Catalog {
             column_type,
         });
         TableSchema {
-            name: self.outcomes_table_name(),
-            kind: TableKind::Events,
             columns: columns.to_vec(),
             time: Some(name("ts")),
             event: Some(name("event")),
-            timezone: None,
-            identifiers: Vec::new(),
-            keep_ids: false,
-            key: Vec::new(),
-            version: None,
-            patterns: Vec::new(),
-            sensitivity: Vec::new(),
-            display_names: BTreeMap::new(),
-            labels: TableLabels::default(),
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(self.outcomes_table_name(), TableKind::Events)
         }
     }
 

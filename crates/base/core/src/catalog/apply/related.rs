@@ -46,13 +46,13 @@ impl Catalog {
         }
         let was_written = self.table_rows.contains_key(table);
         let [old_by, new_by] = [old, new].map(|one| one.guests.as_ref().map(|guests| &guests.by));
-        // Without table-wide keys, a copy would count beside its original.
-        let loses_keys = old.has_regrouped_guests() && !new.has_table_keys();
-        if was_written && loses_keys {
+        // A conversion ranks the rows again, and a copy could then count beside its original.
+        let is_converted = old.has_table_keys() != new.has_table_keys();
+        if was_written && old.has_regrouped_guests() && is_converted {
             return Err(conflict(message!(
                 "guests_were_regrouped",
-                "the guests of table `{table}` were regrouped by their orders, so it must stay \
-                 `keyed` with `key_scope: table`: load the data into a new table instead",
+                "the guests of table `{table}` were regrouped by their orders, so its kind and \
+                 key scope cannot change: load the data into a new table instead",
                 table
             )));
         }

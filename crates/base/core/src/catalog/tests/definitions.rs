@@ -182,31 +182,7 @@ fn tables_of_tagmas_own_cannot_be_declared() {
     let mut log = Log::new();
     for own in ["people", "identities", "dead_letters"] {
         let table = TableSchema {
-            name: name(own),
-            kind: TableKind::Events,
-            columns: vec![],
-            time: None,
-            event: None,
-            timezone: None,
-            identifiers: vec![],
-            keep_ids: false,
-            patterns: Vec::new(),
-            sensitivity: Vec::new(),
-            display_names: Default::default(),
-            labels: Default::default(),
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
-            key: Vec::new(),
-            version: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(name(own), TableKind::Events)
         };
         let documents = ApplyDocuments {
             chain: 1,

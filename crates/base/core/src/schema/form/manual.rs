@@ -3,8 +3,6 @@
 //! Every coordinator derives the table's schema from this code, so changing it needs a feature
 //! level.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use crate::schema::{
@@ -78,34 +76,15 @@ impl TagDefinition {
             column_type,
         });
         Some(TableSchema {
-            name: table,
-            kind: TableKind::Events,
             columns: columns.to_vec(),
             time: Some(name("ts")),
             event: Some(name("event")),
-            timezone: None,
-            identifiers: Vec::new(),
-            keep_ids: false,
-            key: Vec::new(),
-            version: None,
-            patterns: Vec::new(),
             sensitivity: sensitivity.to_vec(),
-            display_names: BTreeMap::new(),
             labels: TableLabels {
                 display: self.display.clone(),
                 ..TableLabels::default()
             },
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(table, TableKind::Events)
         })
     }
 }

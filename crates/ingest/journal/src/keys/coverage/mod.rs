@@ -11,4 +11,4 @@ pub(crate) mod covers;
 pub(crate) mod hold;
 pub(crate) mod new_coverage;
 pub(crate) mod rule;
-mod scanned;
+pub(super) mod scanned;

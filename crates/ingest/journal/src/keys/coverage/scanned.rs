@@ -84,7 +84,7 @@ pub(super) fn without_deletions(rows: &RecordBatch, flag: &str) -> Result<Record
 }
 
 /// The position of the half-open range that has `seq`, among ascending `ranges`.
-pub(super) fn range_with(ranges: &[(i64, i64)], seq: i64) -> Option<usize> {
+pub(crate) fn range_with(ranges: &[(i64, i64)], seq: i64) -> Option<usize> {
     let next = ranges.partition_point(|(_, end)| *end <= seq);
     ranges
         .get(next)

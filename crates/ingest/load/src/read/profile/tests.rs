@@ -71,31 +71,10 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         column_type: *column_type,
     });
     let table = TableSchema {
-        name: name("t"),
-        kind: TableKind::Events,
         columns: stored.collect(),
-        time: None,
-        event: None,
-        timezone: None,
         identifiers: vec![(name("mobile_number"), name("phone"))],
-        keep_ids: false,
         patterns,
-        sensitivity: Vec::new(),
-        display_names: Default::default(),
-        labels: Default::default(),
-        add_columns: false,
-        key_scope: None,
-        decimal_mark: None,
-        date_order: None,
-        max_age: None,
-        widen: Default::default(),
-        outcome_filter: None,
-        key: Vec::new(),
-        version: None,
-        parent: None,
-        guests: None,
-        derivation: None,
-        next_file: None,
+        ..TableSchema::new(name("t"), TableKind::Events)
     };
     FileProfiler::new(&plan, &table)
 }

@@ -155,31 +155,12 @@ impl Scope for World {
             _ => Vec::new(),
         };
         Some(TableSchema {
-            name: name(table),
-            kind: *kind,
             columns: columns.collect(),
             time,
             event: (*table == "events").then(|| name("action")),
             timezone: (*table == "abroad").then(|| "America/New_York".to_owned()),
-            identifiers: Vec::new(),
-            keep_ids: false,
-            patterns: Vec::new(),
-            sensitivity: Vec::new(),
-            display_names: Default::default(),
-            labels: Default::default(),
-            add_columns: false,
-            key_scope: None,
-            decimal_mark: None,
-            date_order: None,
-            max_age: None,
-            widen: Default::default(),
-            outcome_filter: None,
             key,
-            version: None,
-            parent: None,
-            guests: None,
-            derivation: None,
-            next_file: None,
+            ..TableSchema::new(name(table), *kind)
         })
     }
 
