@@ -56,6 +56,20 @@ pub struct RemoteError {
     pub diagnostic: Option<Box<Diagnostic>>,
 }
 
+impl RemoteError {
+    /// An error without details.
+    pub fn new(kind: ErrorKind, message: String) -> Self {
+        Self {
+            kind,
+            message,
+            leader_address: None,
+            retry_after_ms: None,
+            reason: None,
+            diagnostic: None,
+        }
+    }
+}
+
 /// The gRPC code of a kind.
 pub fn code_of(kind: ErrorKind) -> Code {
     match kind {
@@ -284,12 +298,9 @@ mod tests {
     fn every_kind_survives_the_wire() {
         for kind in ErrorKind::ALL {
             let error = RemoteError {
-                kind,
-                message: "what and why".to_owned(),
                 leader_address: Some("http://127.0.0.1:1".to_owned()),
                 retry_after_ms: Some(50),
-                reason: None,
-                diagnostic: None,
+                ..RemoteError::new(kind, "what and why".to_owned())
             };
             assert_eq!(from_status(&to_status(&error)), error);
             assert_eq!(kind_of(code_of(kind)), kind);
@@ -322,12 +333,8 @@ mod tests {
         for (count, has_diagnostic) in [(5, true), (60, false)] {
             let list = tagma_core::Message::join(&vec![problem.clone(); count], "\n");
             let error = RemoteError {
-                kind: ErrorKind::Invalid,
-                message: list.text,
-                leader_address: None,
-                retry_after_ms: None,
-                reason: None,
                 diagnostic: Some(list.diagnostic),
+                ..RemoteError::new(ErrorKind::Invalid, list.text)
             };
             let received = from_status(&to_status(&error));
             assert_eq!(received.message, error.message);
@@ -346,12 +353,11 @@ mod tests {
         for (character, count) in [("x", 50_000), ("表", 50_000), (" ", 50_000), ("表", 900)] {
             let name = character.repeat(count);
             let error = RemoteError {
-                kind: ErrorKind::Invalid,
-                message: format!("unknown table `{name}`: list the tables"),
-                leader_address: None,
-                retry_after_ms: None,
-                reason: None,
                 diagnostic: Some(Box::new(Diagnostic::new("unknown").with("name", name))),
+                ..RemoteError::new(
+                    ErrorKind::Invalid,
+                    format!("unknown table `{name}`: list the tables"),
+                )
             };
             let whole = to_status(&error);
             let is_whole = error.message.len() <= 64 * 1024;
@@ -396,12 +402,8 @@ mod tests {
             ErrorReason::LoginThrottled,
         ] {
             let error = RemoteError {
-                kind: ErrorKind::Conflict,
-                message: String::new(),
-                leader_address: None,
-                retry_after_ms: None,
                 reason: Some(reason),
-                diagnostic: None,
+                ..RemoteError::new(ErrorKind::Conflict, String::new())
             };
             assert_eq!(from_status(&to_status(&error)), error);
         }

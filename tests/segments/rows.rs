@@ -111,19 +111,9 @@ impl Sql {
                 Arc::new(meta)
             });
             TableAt {
-                schema: Arc::new(schema),
-                zone: Zone::UTC,
-                index: LogIndex::ZERO,
                 hot: vec![batch.slice(half, batch.num_rows() - half)],
                 runs: run.into_iter().collect(),
-                departed: Arc::default(),
-                retracted: Arc::default(),
-                erased: Arc::default(),
-                hidden: Default::default(),
-                owners: Default::default(),
-                inputs: Vec::new(),
-                before: None,
-                history: None,
+                ..TableAt::new(Arc::new(schema), Zone::UTC, LogIndex::ZERO)
             }
         };
         world.tables.iter().map(table).collect()

@@ -115,11 +115,7 @@ fn spec(tags: Vec<TagDefinition>, published: Vec<TagSlot>) -> TagJobSpec {
         tables: vec![orders()],
         published,
         zone: "UTC".to_owned(),
-        rules: Vec::new(),
-        given: Vec::new(),
-        filtered_tables: Default::default(),
-        rewrites: Vec::new(),
-        live_as_of: Default::default(),
+        ..TagJobSpec::default()
     }
 }
 

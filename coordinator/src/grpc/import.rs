@@ -216,9 +216,11 @@ async fn proposal(
     } else {
         import::purchase_hints(&model, samples).await?
     };
-    for table in model.tables.iter_mut().filter(|_| scope.supports_required) {
+    for table in &mut model.tables {
+        table.gains_columns &= scope.has_safe_defaults;
         // Without a key, a corrected row would count beside the one that lacks its amount.
-        if matches!(next_files.get(&table.name), Some(NextFile::Range { .. })) {
+        let is_range = matches!(next_files.get(&table.name), Some(NextFile::Range { .. }));
+        if is_range && scope.has_safe_defaults {
             table.required = Vec::from_iter(hints.line_amounts.get(&table.name).cloned());
         }
     }

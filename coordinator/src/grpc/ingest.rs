@@ -548,20 +548,18 @@ fn raw_write(request: WriteRequest) -> RawWrite {
         original: dead.original,
     });
     RawWrite {
-        producer: ProducerId(request.producer),
-        epoch: request.epoch,
-        sequence: request.sequence,
-        table: request.table,
         rows_ipc: request.rows_ipc,
         first_row: request.first_row,
         source_rows: request.source_rows,
         rejected: rejected.collect(),
         rows: request.rows.into_iter().map(single_row).collect(),
         position: request.position,
-        people: None,
-        letters: None,
-        copies: None,
-        reservation: None,
+        ..RawWrite::new(
+            ProducerId(request.producer),
+            request.epoch,
+            request.sequence,
+            request.table,
+        )
     }
 }
 

@@ -17,22 +17,7 @@ pub(super) fn empty_write(
     sequence: u64,
     table: &str,
 ) -> RawWrite {
-    RawWrite {
-        producer,
-        epoch,
-        sequence,
-        table: table.to_owned(),
-        rows_ipc: bytes::Bytes::new(),
-        first_row: 0,
-        source_rows: Vec::new(),
-        rejected: Vec::new(),
-        rows: Vec::new(),
-        position: None,
-        people: None,
-        letters: None,
-        copies: None,
-        reservation: None,
-    }
+    RawWrite::new(producer, epoch, sequence, table.to_owned())
 }
 
 /// A prepared write without rows, under epoch 1, whose size is set to `bytes`.

@@ -199,14 +199,8 @@ mod tests {
             as_of: AsOf(0),
             spec: TagJobSpec {
                 tags: tags.collect(),
-                tables: Vec::new(),
-                published: Vec::new(),
                 zone: "UTC".to_owned(),
-                rules: Vec::new(),
-                given: Vec::new(),
-                filtered_tables: Default::default(),
-                rewrites: Vec::new(),
-                live_as_of: Default::default(),
+                ..TagJobSpec::default()
             },
             manifests: Vec::new(),
             format: tagma_engine::section::SectionFormat::Compact,

@@ -295,19 +295,9 @@ mod tests {
         };
         departed.leave(person, unmerge);
         let table = TableAt {
-            schema: Arc::new(orders()),
-            zone: Zone::UTC,
-            index: LogIndex(9),
-            hot: Vec::new(),
             runs: vec![Arc::new(run.meta)],
             departed: Arc::new(departed),
-            retracted: Arc::default(),
-            erased: Arc::default(),
-            hidden: Default::default(),
-            owners: Default::default(),
-            inputs: Vec::new(),
-            before: None,
-            history: None,
+            ..TableAt::new(Arc::new(orders()), Zone::UTC, LogIndex(9))
         };
         let blocks = BlockReader::new(store.object_store(), 16);
         let read = in_memory(&blocks, &table, person).await.expect("two rows");

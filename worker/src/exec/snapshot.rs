@@ -237,18 +237,12 @@ impl Snapshot {
         let hidden = self.state.hidden.get(&schema.name).cloned();
         Ok(TableAt {
             runs: state.map(|state| state.runs.clone()).unwrap_or_default(),
-            schema,
-            zone,
-            index: self.index,
-            hot: Vec::new(),
             departed: Arc::clone(&self.state.departed),
             retracted: Arc::clone(&self.state.retracted),
             erased: Arc::clone(&self.state.erased),
             hidden: hidden.unwrap_or_default(),
-            owners: Owners::People,
             inputs,
-            before: None,
-            history: None,
+            ..TableAt::new(schema, zone, self.index)
         })
     }
 

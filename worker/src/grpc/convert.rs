@@ -26,14 +26,7 @@ pub(super) fn status(error: &service::Error) -> Status {
 }
 
 pub(super) fn invalid(message: impl Into<String>) -> Status {
-    to_status(&RemoteError {
-        kind: ErrorKind::Invalid,
-        message: message.into(),
-        leader_address: None,
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
-    })
+    to_status(&RemoteError::new(ErrorKind::Invalid, message.into()))
 }
 
 /// Builds the fields that reads share: the cluster, the index, the index of the last erasure or

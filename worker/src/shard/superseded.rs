@@ -202,19 +202,13 @@ fn inputs<'a>(
 
 fn flushed_table(manifest: &ShardManifest, table: &TableManifest, runs: &[&RunMeta]) -> TableAt {
     TableAt {
-        schema: Arc::new(table.schema.clone()),
-        zone: Zone::UTC,
-        index: manifest.flushed,
-        hot: Vec::new(),
         runs: runs.iter().copied().cloned().map(Arc::new).collect(),
         departed: Arc::clone(&manifest.departed),
         retracted: Arc::clone(&manifest.retracted),
         erased: Arc::clone(&manifest.erased),
         hidden: manifest.hidden_rows(&table.schema.name),
         owners: Owners::All,
-        inputs: Vec::new(),
-        before: None,
-        history: None,
+        ..TableAt::new(Arc::new(table.schema.clone()), Zone::UTC, manifest.flushed)
     }
 }
 

@@ -16,7 +16,7 @@ use std::{
 use futures::{FutureExt, future::select_all};
 use tagma_core::{
     ErrorKind, LogIndex, RowSeq,
-    catalog::{ApplyDocuments, Catalog, ProducerId, RequestId, SAFE_DEFAULTS_LEVEL},
+    catalog::{ApplyDocuments, Catalog, Coverage, ProducerId, RequestId, SAFE_DEFAULTS_LEVEL},
     row_changes::RowChange,
     schema::{Name, TableSchema},
 };
@@ -95,6 +95,24 @@ struct RebuildPlan {
     undone_load: Option<ProducerId>,
     /// The table's current map, if the undo only updates it.
     map: Option<KeyMap>,
+}
+
+impl RebuildPlan {
+    /// Whether it is an undo that hides no row in effect besides its own, in a table whose key map
+    /// has every winner. A map lacks those that have expired.
+    fn can_update(&self, catalog: &Catalog) -> bool {
+        let name = &self.table.name;
+        let Some(load) = self.undone_load else {
+            return false;
+        };
+        // A coverage can also protect rows from earlier ones.
+        let protects_rows = |one: &Coverage| {
+            one.loads.contains(&load) && (!one.kept.is_empty() || self.table.version.is_some())
+        };
+        catalog.level >= SAFE_DEFAULTS_LEVEL
+            && !catalog.row_cutoffs.contains_key(name)
+            && !catalog.coverages_of(name, None).iter().any(protects_rows)
+    }
 }
 
 impl TableRequest {
@@ -314,12 +332,10 @@ impl TermLoop<'_> {
         let tables = Vec::from_iter(plans.iter().map(|plan| plan.table.name.clone()));
         for plan in &mut plans {
             let table = &plan.table.name;
-            // A map may lack the winners that have expired.
-            let has_winners = !at.row_cutoffs.contains_key(table);
-            if plan.undone_load.is_some() && has_winners && at.level >= SAFE_DEFAULTS_LEVEL {
+            if plan.can_update(&at) {
                 self.keys.maps.commit(&self.keys.committed);
                 let rows = at.rows_of(table).rows;
-                plan.map = self.keys.maps.take_for_undo(table, plan.from, rows);
+                plan.map = self.keys.maps.take_for_undo(&plan.table, plan.from, rows);
             }
             self.keys.maps.remove(table);
             self.keys.hinted.remove(table);

@@ -44,8 +44,8 @@ pub(crate) struct ImportScope {
     pub(crate) connected: Vec<Name>,
     /// The tables that a business event reads.
     pub(crate) event_tables: Vec<Name>,
-    /// Whether a table may declare `required`.
-    pub(crate) supports_required: bool,
+    /// Whether a table may declare `required`, and keeps new columns out of a computed key.
+    pub(crate) has_safe_defaults: bool,
 }
 
 impl ImportScope {
@@ -66,7 +66,7 @@ impl ImportScope {
             identifier_types: types.cloned().collect(),
             connected: connectors.map(|one| one.document.table).collect(),
             event_tables: events.flat_map(|one| one.tables()).cloned().collect(),
-            supports_required: catalog.level >= SAFE_DEFAULTS_LEVEL,
+            has_safe_defaults: catalog.level >= SAFE_DEFAULTS_LEVEL,
         })
     }
 }

@@ -198,20 +198,16 @@ impl Session {
             });
         let rejected: Vec<DeadRow> = rejected.collect();
         let write = RawWrite {
-            producer: self.producer.producer,
-            epoch: self.producer.epoch,
-            sequence: self.producer.last_sequence + 1,
-            table: table.to_string(),
             rows_ipc,
             first_row: written + 1 + rejected.len() as u64,
-            source_rows: Vec::new(),
             rejected,
-            rows: Vec::new(),
             position: Some(position.to_string()),
-            letters: None,
-            people: None,
-            copies: None,
-            reservation: None,
+            ..RawWrite::new(
+                self.producer.producer,
+                self.producer.epoch,
+                self.producer.last_sequence + 1,
+                table.to_string(),
+            )
         };
         let definitions = CatalogService::new(context.clone());
         definitions.classify_statuses(&write).await;

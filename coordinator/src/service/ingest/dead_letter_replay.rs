@@ -167,20 +167,8 @@ impl Replay {
         letters: ReplayedLetters,
     ) -> Result<Option<Recorded>> {
         let raw = RawWrite {
-            producer: self.producer,
-            epoch: self.epoch,
-            sequence: self.last_sequence + 1,
-            table,
-            rows_ipc: bytes::Bytes::new(),
-            first_row: 0,
-            source_rows: Vec::new(),
-            rejected: Vec::new(),
-            rows: Vec::new(),
-            position: None,
-            people: None,
             letters: Some(letters),
-            copies: None,
-            reservation: None,
+            ..RawWrite::new(self.producer, self.epoch, self.last_sequence + 1, table)
         };
         let parts = context.clone();
         let prepare = move || {

@@ -105,20 +105,10 @@ pub(in crate::service) async fn write_own_rows(
     position: Option<&str>,
 ) -> Result<LogIndex> {
     let write = RawWrite {
-        producer: at.producer,
-        epoch: at.epoch,
-        sequence: at.sequence,
-        table,
         rows_ipc: to_ipc(rows).map_err(internal)?,
-        first_row: 0,
-        source_rows: Vec::new(),
-        rejected: Vec::new(),
-        rows: Vec::new(),
         position: position.map(str::to_owned),
         people: Some(people),
-        letters: None,
-        copies: None,
-        reservation: None,
+        ..RawWrite::new(at.producer, at.epoch, at.sequence, table)
     };
     let prepared = IngestService::new(context.clone()).prepare(write).await?;
     Ok(context.sequencer.write(prepared).await?.index)

@@ -78,10 +78,7 @@ pub(super) fn job_spec(
         published: names.filter_map(|name| scope.tag(name.as_str())).collect(),
         zone: zone.to_owned(),
         rules,
-        given: Vec::new(),
-        filtered_tables: BTreeMap::new(),
-        rewrites: Vec::new(),
-        live_as_of: BTreeMap::new(),
+        ..TagJobSpec::default()
     }
 }
 

@@ -179,14 +179,9 @@ fn shard_spec(tags: &[RewrittenTag<'_>], shard: ShardId, zone: &str) -> TagJobSp
     let (tags, rewrites) = rewrites.unzip();
     TagJobSpec {
         tags,
-        tables: Vec::new(),
-        published: Vec::new(),
         zone: zone.to_owned(),
-        rules: Vec::new(),
-        given: Vec::new(),
-        filtered_tables: BTreeMap::new(),
         rewrites,
-        live_as_of: BTreeMap::new(),
+        ..TagJobSpec::default()
     }
 }
 

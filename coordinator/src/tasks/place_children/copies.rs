@@ -104,20 +104,9 @@ pub(super) async fn copy_rows(
         for request in blocking(split).await? {
             last_sequence += 1;
             let write = RawWrite {
-                producer: id,
-                epoch,
-                sequence: last_sequence,
-                table: child.name.to_string(),
                 rows_ipc: request.rows_ipc,
-                first_row: 0,
-                source_rows: Vec::new(),
-                rejected: Vec::new(),
-                rows: Vec::new(),
-                position: None,
-                letters: None,
-                people: None,
                 copies: Some(request.copies),
-                reservation: None,
+                ..RawWrite::new(id, epoch, last_sequence, child.name.to_string())
             };
             until_stored(&context.served, BACKPRESSURE_TIMEOUT).await?;
             let queued = context

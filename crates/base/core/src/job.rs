@@ -34,7 +34,7 @@ pub struct ShardPlan {
 }
 
 /// What a worker needs in order to compute tags of one shard.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagJobSpec {
     /// The tags to compute, as defined at the job's index.
     pub tags: Vec<TagDefinition>,

@@ -122,12 +122,9 @@ fn what_is_no_endpoint_is_wrong_usage() {
 #[test]
 fn errors_lead_to_what_they_mean() {
     let error = |kind, leader: Option<&str>, retry_after_ms| RemoteError {
-        kind,
-        message: String::new(),
         leader_address: leader.map(str::to_owned),
         retry_after_ms,
-        reason: None,
-        diagnostic: None,
+        ..RemoteError::new(kind, String::new())
     };
     let hint = Some(Duration::from_millis(50));
     let cases = [

@@ -44,23 +44,16 @@ fn main() {
 
 fn weekly_limits() -> Rules {
     let declared = |number: u16| IdentifierType {
-        number,
-        name: Name::new(&format!("type{number}")).unwrap(),
-        normalize: Normalizer::Trim,
-        normalize_version: 1,
-        region: None,
         priority: number,
-        blocked: Vec::new(),
-        blocked_patterns: Vec::new(),
         limit: Some(PersonLimit {
             per_person: 3,
             window: LimitWindow::Days(7),
         }),
-        unique: false,
-        quarantine: 50,
-        sharing_limit: None,
-        allowed: Vec::new(),
-        hash_of: None,
+        ..IdentifierType::new(
+            number,
+            Name::new(&format!("type{number}")).unwrap(),
+            Normalizer::Trim,
+        )
     };
     Rules::new(&[1, 2, 3].map(declared))
 }

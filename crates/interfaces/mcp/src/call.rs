@@ -131,12 +131,5 @@ pub(crate) fn invalid(message: String) -> RemoteError {
 }
 
 pub(crate) fn error(kind: ErrorKind, message: String) -> RemoteError {
-    RemoteError {
-        kind,
-        message: tagma_proto::bounded_message(message),
-        leader_address: None,
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
-    }
+    RemoteError::new(kind, tagma_proto::bounded_message(message))
 }

@@ -240,18 +240,8 @@ impl World {
         let halves = hot.split_at(hot.len() / 2);
         self.tables.push(TableAt {
             hot: vec![batch(&schema, halves.0), batch(&schema, halves.1)],
-            schema: Arc::new(schema),
-            zone: Zone::UTC,
-            index: LogIndex(index),
             runs: metas,
-            departed: Arc::default(),
-            retracted: Arc::default(),
-            erased: Arc::default(),
-            hidden: Default::default(),
-            owners: Default::default(),
-            inputs: Vec::new(),
-            before: None,
-            history: None,
+            ..TableAt::new(Arc::new(schema), Zone::UTC, LogIndex(index))
         });
     }
 

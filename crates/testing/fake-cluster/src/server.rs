@@ -116,12 +116,8 @@ impl Server {
 
 pub(crate) fn refused(kind: ErrorKind, message: &str, leader: Option<String>) -> Status {
     to_status(&RemoteError {
-        kind,
-        message: message.to_owned(),
         leader_address: leader,
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
+        ..RemoteError::new(kind, message.to_owned())
     })
 }
 

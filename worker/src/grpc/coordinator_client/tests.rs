@@ -40,14 +40,7 @@ impl Fake {
 }
 
 fn refused(kind: ErrorKind) -> Status {
-    to_status(&RemoteError {
-        kind,
-        message: format!("refused: {kind}"),
-        leader_address: None,
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
-    })
+    to_status(&RemoteError::new(kind, format!("refused: {kind}")))
 }
 
 #[async_trait]

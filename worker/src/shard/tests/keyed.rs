@@ -71,15 +71,9 @@ impl Sql {
             index: LogIndex(index),
         };
         let job = TagJobSpec {
-            tags: Vec::new(),
             tables: vec![table.clone()],
-            published: Vec::new(),
             zone: "UTC".to_owned(),
-            rules: Vec::new(),
-            given: Vec::new(),
-            filtered_tables: Default::default(),
-            rewrites: Vec::new(),
-            live_as_of: Default::default(),
+            ..TagJobSpec::default()
         };
         let alive = snapshot.state.people.at(snapshot.index).expect("readable");
         let at = ShardAt {

@@ -52,21 +52,15 @@ pub(super) async fn write_deletions(
     for rows in &covered.deletions {
         state.last_sequence += 1;
         let write = RawWrite {
-            producer: state.producer,
-            epoch: state.epoch,
-            sequence: state.last_sequence,
-            table: covered.table.to_string(),
             rows_ipc: tagma_cells::to_ipc(rows)
                 .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?,
             first_row: 1,
-            source_rows: Vec::new(),
-            rejected: Vec::new(),
-            rows: Vec::new(),
-            position: None,
-            letters: None,
-            people: None,
-            copies: None,
-            reservation: None,
+            ..RawWrite::new(
+                state.producer,
+                state.epoch,
+                state.last_sequence,
+                covered.table.to_string(),
+            )
         };
         service
             .write(write, |_, _| Box::pin(async { Ok(()) }))

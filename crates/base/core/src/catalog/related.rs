@@ -120,7 +120,7 @@ impl Catalog {
     }
 
     /// Keeps new columns out of a computed key, so that a row which is exported again with them has
-    /// the key of its stored version.
+    /// the key of its stored version. Equal lines of two stores must keep different keys.
     fn complete_row_key(&self, table: &mut TableSchema) {
         let current = self.tables.get(&table.name).and_then(History::current);
         let Some(current) = current.filter(|current| current.has_computed_key()) else {
@@ -128,7 +128,8 @@ impl Catalog {
         };
         let omits_new = self.level >= SAFE_DEFAULTS_LEVEL && self.rows_of(&table.name).rows > 0;
         let is_omitted = |name: &&Name| {
-            current.row_key_omits.contains(name) || (omits_new && !current.accepts(name))
+            (current.row_key_omits.contains(name) || (omits_new && !current.accepts(name)))
+                && !table.range_scope().contains(name)
         };
         let names = table.source_columns().map(|column| &column.name);
         table.row_key_omits = names.filter(is_omitted).cloned().collect();
@@ -198,7 +199,7 @@ impl Catalog {
                 .column(name.as_str())
                 .is_some_and(|one| one.column_type.fits_key())
         });
-        let has_lines = table.key.iter().any(|name| !shared.contains(name));
+        let has_lines = table.key.is_empty() || table.key.iter().any(|name| !shared.contains(name));
         (has_lines && !shared.is_empty()).then_some(shared)
     }
 

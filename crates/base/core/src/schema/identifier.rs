@@ -163,6 +163,26 @@ pub struct IdentifierType {
 }
 
 impl IdentifierType {
+    /// A type with the first version of its normalizer, priority 1 and no further rules.
+    pub fn new(number: u16, name: Name, normalize: Normalizer) -> Self {
+        Self {
+            number,
+            name,
+            normalize,
+            normalize_version: 1,
+            region: None,
+            priority: 1,
+            blocked: Vec::new(),
+            blocked_patterns: Vec::new(),
+            limit: None,
+            unique: false,
+            quarantine: crate::limits::IDENTIFIER_QUARANTINE_DEFAULT,
+            sharing_limit: None,
+            allowed: Vec::new(),
+            hash_of: None,
+        }
+    }
+
     /// The version of the normalizers and the built-in blocked values that new types get.
     pub const NEWEST_VERSION: u16 = 2;
 

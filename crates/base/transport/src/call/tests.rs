@@ -31,12 +31,8 @@ const WATCH: &str = "/tagma.segment.v1.SegmentService/Watch";
 
 fn not_leader() -> RemoteError {
     RemoteError {
-        kind: ErrorKind::NotLeader,
-        message: "领导者 is elsewhere".to_owned(),
         leader_address: Some("https://leader:7702".to_owned()),
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
+        ..RemoteError::new(ErrorKind::NotLeader, "领导者 is elsewhere".to_owned())
     }
 }
 

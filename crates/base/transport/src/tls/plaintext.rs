@@ -31,14 +31,10 @@ pub(super) async fn reject_http1(mut socket: TcpStream) -> io::Result<()> {
 /// Rejects every call on the connection, in the background.
 pub(super) async fn reject(socket: TcpStream) {
     let service = tower::service_fn(|request: http::Request<Body>| {
-        let status = to_status(&RemoteError {
-            kind: ErrorKind::Invalid,
-            message: "this port requires TLS: use an https:// endpoint".to_owned(),
-            leader_address: None,
-            retry_after_ms: None,
-            reason: None,
-            diagnostic: None,
-        });
+        let status = to_status(&RemoteError::new(
+            ErrorKind::Invalid,
+            "this port requires TLS: use an https:// endpoint".to_owned(),
+        ));
         let mut response = status.into_http::<Body>();
         let format = ErrorFormat {
             form: ErrorDetailsForm::Legacy.for_request(&request),

@@ -142,14 +142,7 @@ async fn next(stream: &mut Messages<WatchResponse>) -> Result<Answer, RemoteErro
 
 /// The coordinator stops.
 fn ended() -> RemoteError {
-    RemoteError {
-        kind: ErrorKind::Unavailable,
-        message: "the change stream ended".to_owned(),
-        leader_address: None,
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
-    }
+    RemoteError::new(ErrorKind::Unavailable, "the change stream ended".to_owned())
 }
 
 fn tell(answer: &Answer, console: &mut Console) -> Result<(), Failure> {

@@ -42,14 +42,7 @@ pub(super) fn root_cause(status: &Status) -> String {
 
 /// An error that no coordinator has said.
 pub(super) fn plain_error(kind: ErrorKind, message: String) -> RemoteError {
-    RemoteError {
-        kind,
-        message,
-        leader_address: None,
-        retry_after_ms: None,
-        reason: None,
-        diagnostic: None,
-    }
+    RemoteError::new(kind, message)
 }
 
 /// No answer in time.

@@ -195,14 +195,8 @@ impl Leader {
                 end,
             },
             None => Command::PublishTags(PublishTags {
-                job,
-                manifest: object(),
                 tags: published.collect(),
-                failed: Vec::new(),
-                reads: BTreeMap::new(),
-                skipped: Default::default(),
-                live: Default::default(),
-                model_inputs: Default::default(),
+                ..PublishTags::new(job, object())
             }),
         });
         job

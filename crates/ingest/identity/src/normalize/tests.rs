@@ -152,20 +152,10 @@ fn place_holders_and_masked_values_identify_nobody() {
 
 pub(super) fn declared(normalizer: Normalizer, region: Option<&str>) -> IdentifierType {
     IdentifierType {
-        number: 7,
-        name: Name::new("phone").expect("a name"),
-        normalize: normalizer,
-        normalize_version: 1,
         region: region.map(str::to_owned),
         priority: 2,
         blocked: vec!["13800138000".to_owned(), "TEST".to_owned()],
-        blocked_patterns: Vec::new(),
-        limit: None,
-        unique: false,
-        quarantine: 50,
-        sharing_limit: None,
-        allowed: Vec::new(),
-        hash_of: None,
+        ..IdentifierType::new(7, Name::new("phone").expect("a name"), normalizer)
     }
 }
 

@@ -48,20 +48,15 @@ impl Said {
                 window: days.map_or(LimitWindow::Ever, LimitWindow::Days),
             });
             IdentifierType {
-                number: number + 1,
-                name: Name::new(&format!("t{number}")).expect("a name"),
-                normalize: Normalizer::None,
-                normalize_version: 1,
-                region: None,
                 priority: self.record((number, 0)).priority,
-                blocked: Vec::new(),
-                blocked_patterns: Vec::new(),
                 limit: limit.filter(|_| !self.unique[at]),
                 unique: self.unique[at],
-                quarantine: 50,
                 sharing_limit: self.sharing_limit,
-                allowed: Vec::new(),
-                hash_of: None,
+                ..IdentifierType::new(
+                    number + 1,
+                    Name::new(&format!("t{number}")).expect("a name"),
+                    Normalizer::None,
+                )
             }
         });
         Rules::new(&types.collect::<Vec<_>>())

@@ -36,7 +36,7 @@ pub(super) const PREFETCHED_KEYS: usize = 64;
 #[derive(Debug)]
 pub struct KeyMap {
     /// The schema that it was built for.
-    table: TableSchema,
+    pub(super) table: TableSchema,
     /// The columns of a key; `oneid` is among them unless keys are table-wide.
     key: Vec<String>,
     /// Rows with a lower `_seq` are replaced, and are not in the map.

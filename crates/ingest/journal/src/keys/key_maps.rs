@@ -13,7 +13,7 @@ use tagma_core::{
     catalog::Catalog,
     limits::{ROW_BITS, ROWS_PER_ENTRY_MAX},
     row_changes::{RowChange, RowSet},
-    schema::Name,
+    schema::{Name, TableSchema},
 };
 
 use super::{
@@ -115,8 +115,10 @@ impl KeyMaps {
 
     /// Removes and returns a table's map, if an undo should update it. The table has `rows` rows
     /// from the `_seq` `from` on. Every batch must be committed and reported.
-    pub fn take_for_undo(&mut self, table: &Name, from: i64, rows: u64) -> Option<KeyMap> {
-        let map = self.0.remove(table)?.map;
+    pub fn take_for_undo(&mut self, table: &TableSchema, from: i64, rows: u64) -> Option<KeyMap> {
+        let mut map = self.0.remove(&table.name)?.map;
+        // The table may have gained columns that its coverages read.
+        map.table.clone_from(table);
         map.suits_undo(from, rows).then_some(map)
     }
 

@@ -94,7 +94,7 @@ impl KeyRebuild {
         }
     }
 
-    /// Updates `map`, which has all rows, for the undo of those in the ranges `undone`, and computes
+    /// Updates `map`, which has all rows, for the undo of the ranges `undone`, and computes
     /// the outranked rows. It reads no other row that is in effect.
     pub fn of_undo(mut map: KeyMap, undone: Vec<(i64, i64)>, space: &KeySpace) -> Self {
         map.hints = PlacementHints::overflowed();

@@ -180,7 +180,7 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
             maps.adopt(&flush, &flush.write(&space).expect("written"));
         }
         // An undo that updates the map reads only its own rows and the outranked ones.
-        let mut map = maps.take_for_undo(&table.name, 0, 0).expect("a map");
+        let mut map = maps.take_for_undo(&table, 0, 0).expect("a map");
         let mut outranked = hidden.at(LogIndex(99)).outranked().clone();
         let mut rest = all.clone();
         for undone in [all[66].seq..all[78].seq, all[6].seq..all[66].seq] {

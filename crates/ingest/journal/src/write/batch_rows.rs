@@ -330,7 +330,7 @@ impl<'a> BatchRows<'a> {
     /// Records that a row is stored. Returns `number`, or its `_seq` if it was a dead letter.
     fn store(&mut self, write: &PreparedWrite, row: usize, number: i64, origin: i64) -> i64 {
         let number = self.leave_letters(write, row).unwrap_or(number);
-        if write.is_deletion(row) || write.table.has_table_keys() {
+        if write.is_deletion(row) || write.table.has_table_keys() || write.copied().is_some() {
             self.stored.push(StoredRow {
                 row,
                 number,

@@ -86,20 +86,8 @@ fn request(table: &str, rows: &[&str]) -> RawWrite {
     };
     let rows = rows.iter();
     RawWrite {
-        producer: ProducerId(1),
-        epoch: 1,
-        sequence: 1,
-        table: table.to_owned(),
-        rows_ipc: Bytes::new(),
-        first_row: 0,
-        source_rows: Vec::new(),
-        rejected: Vec::new(),
         rows: Vec::from_iter(rows.map(|row| SingleRow(row.split(' ').map(cell).collect()))),
-        position: None,
-        letters: None,
-        people: None,
-        copies: None,
-        reservation: None,
+        ..RawWrite::new(ProducerId(1), 1, 1, table.to_owned())
     }
 }
 

@@ -31,22 +31,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
     let table = TableSchema {
         ..TableSchema::new(Name::new("t").expect("a name"), TableKind::Events)
     };
-    let raw = RawWrite {
-        producer: ProducerId(producer),
-        epoch: 1,
-        sequence,
-        table: "t".to_owned(),
-        rows_ipc: bytes::Bytes::new(),
-        first_row: 0,
-        source_rows: Vec::new(),
-        rejected: Vec::new(),
-        rows: Vec::new(),
-        position: None,
-        people: None,
-        letters: None,
-        copies: None,
-        reservation: None,
-    };
+    let raw = RawWrite::new(ProducerId(producer), 1, sequence, "t".to_owned());
     PreparedWrite {
         account_type: None,
         level: 0,

@@ -82,6 +82,26 @@ impl Relations {
 }
 
 impl RawWrite {
+    /// A request without rows.
+    pub fn new(producer: ProducerId, epoch: u64, sequence: u64, table: String) -> Self {
+        Self {
+            producer,
+            epoch,
+            sequence,
+            table,
+            rows_ipc: bytes::Bytes::new(),
+            first_row: 0,
+            source_rows: Vec::new(),
+            rejected: Vec::new(),
+            rows: Vec::new(),
+            position: None,
+            letters: None,
+            people: None,
+            copies: None,
+            reservation: None,
+        }
+    }
+
     /// Bytes of its rows.
     pub(crate) fn bytes(&self) -> usize {
         let single = self.rows.iter().map(SingleRow::bytes).sum::<usize>();

@@ -23,10 +23,14 @@ struct RejectedRow {
 impl RejectedRows {
     pub(super) fn new(plan: &FilePlan) -> Self {
         let rows = plan.letters.iter().filter_map(|letter| {
-            let cells: Map<String, Value> = serde_json::from_str(letter).ok()?;
+            let mut cells: Map<String, Value> = serde_json::from_str(letter).ok()?;
+            let key = cells.remove(ROW_KEY_COLUMN)?.as_str()?.to_owned();
+            // A JSON row keeps its source's keys, and what cannot be compared would match any row.
+            let is_read = |key: &String| plan.columns.iter().any(|one| one.name.as_str() == key);
+            cells.keys().all(is_read).then_some(())?;
             let values = plan.columns.iter().map(|column| parsed(&cells, column));
             Some(RejectedRow {
-                key: cells.get(ROW_KEY_COLUMN)?.as_str()?.to_owned(),
+                key,
                 values: values.collect(),
             })
         });

@@ -195,23 +195,27 @@ impl TableHistory {
 }
 
 impl Run<'_> {
-    /// The dead letters of the last load that has some, if rows without a key are appended. Empty
-    /// if the caller may not read them.
+    /// The dead letters of the last load that has some, if one file without a key is appended to
+    /// exports of dates. Empty if the caller may not read them, or an earlier file has had them.
     pub(super) async fn correctable_letters(
         &self,
         table: &TableSchema,
     ) -> Result<Vec<String>, Failure> {
-        if !self.options.appends || !table.has_computed_key() {
+        let is_range = matches!(table.next_file, Some(NextFile::Range { .. }));
+        if !(self.options.appends && self.is_one && is_range && table.has_computed_key()) {
             return Ok(Vec::new());
         }
         let connection = self.session.connection;
         let history = TableHistory::read(connection, &table.name).await?;
-        let faulty = history.loads.iter().filter(|load| load.rejected > 0);
-        let Some(load) = faulty.map(|load| load.producer).max() else {
+        // Only an export has a digest.
+        let loads = history.loads.iter();
+        let loads = loads.filter(|load| load.rejected > 0 || load.export_digest == 0);
+        let last = loads.max_by_key(|load| load.producer);
+        let Some(load) = last.filter(|load| load.rejected > 0) else {
             return Ok(Vec::new());
         };
         let request = ListDeadLettersRequest {
-            load,
+            load: load.producer,
             ..ListDeadLettersRequest::default()
         };
         let letters = match connection.list_dead_letters(request).await {

@@ -133,6 +133,8 @@ impl Run<'_> {
         };
         if table.add_columns {
             let added = schema::new_columns(self.options, &scans, &table)?;
+            let names = added.iter().map(|added| added.name.clone());
+            table.row_key_omits.extend(names);
             table.columns.extend(added.into_iter().map(|added| Column {
                 name: added.name,
                 column_type: added.column_type,

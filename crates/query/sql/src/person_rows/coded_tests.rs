@@ -216,19 +216,9 @@ fn add_table(world: &mut World, schema: TableSchema, hot: RecordBatch, runs: &[R
         metas.push(Arc::new(world.put(run.expect("encodes"))));
     }
     world.tables.push(TableAt {
-        schema: Arc::new(schema),
-        zone: Zone::UTC,
-        index: LogIndex(10),
         hot: vec![hot],
         runs: metas,
-        departed: Arc::default(),
-        retracted: Arc::default(),
-        erased: Arc::default(),
-        hidden: Default::default(),
-        owners: Default::default(),
-        inputs: Vec::new(),
-        before: None,
-        history: None,
+        ..TableAt::new(Arc::new(schema), Zone::UTC, LogIndex(10))
     });
 }
 

@@ -37,20 +37,8 @@ pub struct Question {
 impl Question {
     /// A session that knows the tables and tags and nobody's rows.
     pub(crate) fn of_nobody(&self) -> SessionSpec {
-        let empty = |schema: &TableSchema| TableAt {
-            schema: Arc::new(schema.clone()),
-            zone: self.zone,
-            index: LogIndex::ZERO,
-            hot: Vec::new(),
-            runs: Vec::new(),
-            departed: Arc::default(),
-            retracted: Arc::default(),
-            erased: Arc::default(),
-            hidden: Default::default(),
-            owners: Default::default(),
-            inputs: Vec::new(),
-            before: None,
-            history: None,
+        let empty = |schema: &TableSchema| {
+            TableAt::new(Arc::new(schema.clone()), self.zone, LogIndex::ZERO)
         };
         SessionSpec {
             shard: ShardId::new(1).expect("1 is a shard number"),

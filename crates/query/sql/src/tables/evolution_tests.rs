@@ -180,19 +180,9 @@ fn every_index_is_read_by_its_own_schema_however_rows_are_stored() {
             for index in AS_OF {
                 let schema = if index < CHANGED { old() } else { new() };
                 world.tables = vec![TableAt {
-                    schema: Arc::new(schema),
-                    zone: Zone::UTC,
-                    index: LogIndex(index),
                     hot: hot.clone(),
                     runs: runs.clone(),
-                    departed: Arc::default(),
-                    retracted: Arc::default(),
-                    erased: Arc::default(),
-                    hidden: Default::default(),
-                    owners: Default::default(),
-                    inputs: Vec::new(),
-                    before: None,
-                    history: None,
+                    ..TableAt::new(Arc::new(schema), Zone::UTC, LogIndex(index))
                 }];
                 let context = format!("seed {seed}, layout {number}, index {index}");
                 check(&world, &rows, index, &context);

@@ -71,10 +71,31 @@ pub struct TableHistory {
 }
 
 impl TableAt {
-    /// The rows that are hidden at the index. A table that is read as `events` has every version.
+    /// A table without rows.
+    pub fn new(schema: Arc<TableSchema>, zone: Zone, index: LogIndex) -> Self {
+        Self {
+            schema,
+            zone,
+            index,
+            hot: Vec::new(),
+            runs: Vec::new(),
+            departed: Arc::default(),
+            retracted: Arc::default(),
+            erased: Arc::default(),
+            hidden: HiddenRows::default(),
+            owners: Owners::default(),
+            inputs: Vec::new(),
+            before: None,
+            history: None,
+        }
+    }
+
+    /// The rows that are hidden at the index. A table that is read as `events` has every version,
+    /// except of regrouped guests, whose copies would count twice.
     pub(super) fn hidden_at(&self) -> HiddenAt {
+        let has_copies = self.schema.has_regrouped_guests() && self.owners != Owners::People;
         match self.schema.kind {
-            TableKind::Events => HiddenAt::default(),
+            TableKind::Events if !has_copies => HiddenAt::default(),
             _ => self.hidden.at(self.index),
         }
     }

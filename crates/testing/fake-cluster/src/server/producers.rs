@@ -152,11 +152,8 @@ fn conflict(reason: ErrorReason) -> Status {
 
 fn refused(kind: ErrorKind, reason: Option<ErrorReason>) -> Status {
     to_status(&RemoteError {
-        kind,
-        message: "not taken".to_owned(),
-        leader_address: None,
         retry_after_ms: Some(1),
         reason,
-        diagnostic: None,
+        ..RemoteError::new(kind, "not taken".to_owned())
     })
 }

@@ -127,16 +127,7 @@ mod tests {
 
     #[test]
     fn broken_lines_pass_and_refusals_stay() {
-        let told = |kind| {
-            to_status(&RemoteError {
-                kind,
-                message: String::new(),
-                leader_address: None,
-                retry_after_ms: None,
-                reason: None,
-                diagnostic: None,
-            })
-        };
+        let told = |kind| to_status(&RemoteError::new(kind, String::new()));
         let broken = |mut status: Status| {
             status.set_source(std::sync::Arc::new(std::io::Error::other("reset")));
             status

@@ -185,15 +185,10 @@ impl Catalog {
     /// A run of some tags at `index`, each with its `now()`.
     pub(super) fn job(&self, tags: Vec<(TagDefinition, AsOf)>, index: u64) -> JobOf {
         let mut spec = TagJobSpec {
-            tags: Vec::new(),
             tables: tables(),
             published: self.tags.iter().map(slot).collect(),
             zone: "UTC".to_owned(),
-            rules: Vec::new(),
-            given: Vec::new(),
-            filtered_tables: BTreeMap::new(),
-            rewrites: Vec::new(),
-            live_as_of: BTreeMap::new(),
+            ..TagJobSpec::default()
         };
         for (mut tag, as_of) in tags {
             tag.live = tag.name.as_str() == OLD_FORMAT;

@@ -39,6 +39,22 @@ pub struct PublishTags {
     pub model_inputs: BTreeMap<Name, Vec<TagSource>>,
 }
 
+impl PublishTags {
+    /// The result of a job that has computed no tag.
+    pub fn new(job: JobId, manifest: ObjectRef) -> Self {
+        Self {
+            job,
+            manifest,
+            tags: Vec::new(),
+            failed: Vec::new(),
+            reads: BTreeMap::new(),
+            skipped: BTreeSet::new(),
+            live: BTreeMap::new(),
+            model_inputs: BTreeMap::new(),
+        }
+    }
+}
+
 /// A tag whose scheduled run is due.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DueTag {

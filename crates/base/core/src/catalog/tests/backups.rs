@@ -43,14 +43,8 @@ fn lived_in() -> Log {
     });
     let published = tags.map(|name| PublishedTag { name, rows: 1 });
     log.apply(Command::PublishTags(PublishTags {
-        job: JobId(log.index),
-        manifest: object("tag/1/manifest"),
         tags: published.to_vec(),
-        failed: Vec::new(),
-        reads: Default::default(),
-        skipped: Default::default(),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(JobId(log.index), object("tag/1/manifest"))
     }));
     for (key, replaces) in [("list/1/a", None), ("list/1/b", Some("list/1/a"))] {
         let list = KeptList {

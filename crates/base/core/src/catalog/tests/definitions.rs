@@ -103,22 +103,7 @@ fn a_template_keeps_the_segments_that_it_shows_and_can_be_deleted() {
 #[test]
 fn identifier_types_get_numbers_for_ever_and_cannot_be_hashed_anew() {
     let mut log = Log::new();
-    let declared = |text: &str, normalize| IdentifierType {
-        number: 0,
-        name: name(text),
-        normalize,
-        normalize_version: 1,
-        region: None,
-        priority: 1,
-        blocked: vec![],
-        blocked_patterns: Vec::new(),
-        limit: None,
-        unique: false,
-        quarantine: 50,
-        sharing_limit: None,
-        allowed: Vec::new(),
-        hash_of: None,
-    };
+    let declared = |text: &str, normalize| IdentifierType::new(0, name(text), normalize);
     let apply = |chain, identifiers| {
         Command::Apply(Box::new(ApplyDocuments {
             chain,
@@ -138,20 +123,9 @@ fn identifier_types_get_numbers_for_ever_and_cannot_be_hashed_anew() {
 fn identifier_types_that_exist_are_kept_where_that_is_asked_for() {
     let mut log = Log::new();
     let declared = |text: &str, normalize, priority| IdentifierType {
-        number: 0,
-        name: name(text),
-        normalize,
-        normalize_version: 1,
-        region: None,
         priority,
         blocked: vec![format!("blocked-{priority}")],
-        blocked_patterns: Vec::new(),
-        limit: None,
-        unique: false,
-        quarantine: 50,
-        sharing_limit: None,
-        allowed: Vec::new(),
-        hash_of: None,
+        ..IdentifierType::new(0, name(text), normalize)
     };
     let apply = |chain, keep_identifiers, identifiers| {
         Command::Apply(Box::new(ApplyDocuments {

@@ -82,14 +82,8 @@ impl World {
             rows: 1,
         });
         let publish = PublishTags {
-            job,
-            manifest: object("m"),
             tags: tags.collect(),
-            failed: Vec::new(),
-            reads: Default::default(),
-            skipped: Default::default(),
-            live: Default::default(),
-            model_inputs: Default::default(),
+            ..PublishTags::new(job, object("m"))
         };
         let published = self.at(second, Command::PublishTags(publish));
         assert!(!published.is_refusal(), "{published:?}");

@@ -73,14 +73,9 @@ fn run(log: &mut Log, plain: &str, live: &[(&str, LiveDependencies)]) -> InputVe
     log.apply(Command::OpenJob { tags, as_of: 0 });
     let manifest = format!("tag/{}/manifest", log.index);
     let outcome = log.apply(Command::PublishTags(PublishTags {
-        job: JobId(log.index),
-        manifest: object(&manifest),
         tags: published,
-        failed: Vec::new(),
-        reads: BTreeMap::new(),
-        skipped: BTreeSet::new(),
         live,
-        model_inputs: BTreeMap::new(),
+        ..PublishTags::new(JobId(log.index), object(&manifest))
     }));
     assert!(!outcome.is_refusal(), "{outcome:?}");
     let since = LogIndex(log.index);

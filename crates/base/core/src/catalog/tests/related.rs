@@ -30,22 +30,7 @@ columns: {sku: text}
 ";
 
 fn documents(log: &Log, tables: &[&str]) -> ApplyDocuments {
-    let member = IdentifierType {
-        number: 0,
-        name: name("member"),
-        normalize: Normalizer::Trim,
-        normalize_version: 1,
-        region: None,
-        priority: 1,
-        blocked: Vec::new(),
-        blocked_patterns: Vec::new(),
-        limit: None,
-        unique: false,
-        quarantine: 50,
-        sharing_limit: None,
-        allowed: Vec::new(),
-        hash_of: None,
-    };
+    let member = IdentifierType::new(0, name("member"), Normalizer::Trim);
     ApplyDocuments {
         chain: log.catalog.chain + 1,
         identifiers: vec![member],

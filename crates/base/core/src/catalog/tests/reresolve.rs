@@ -54,20 +54,8 @@ fn rules_rest_while_people_are_resolved_by_them() {
     let mut log = Log::new();
     let define = |log: &mut Log, chain, priority| {
         let phone = IdentifierType {
-            number: 0,
-            name: name("phone"),
-            normalize: Normalizer::Trim,
-            normalize_version: 1,
-            region: None,
             priority,
-            blocked: Vec::new(),
-            blocked_patterns: Vec::new(),
-            limit: None,
-            unique: false,
-            quarantine: 50,
-            sharing_limit: None,
-            allowed: Vec::new(),
-            hash_of: None,
+            ..IdentifierType::new(0, name("phone"), Normalizer::Trim)
         };
         log.apply(Command::Apply(Box::new(ApplyDocuments {
             chain,

@@ -93,14 +93,8 @@ fn a_version_that_a_pin_reads_outlives_newer_ones_and_the_floor() {
         }];
         let job = JobId(log.index);
         log.apply(Command::PublishTags(PublishTags {
-            job,
-            manifest: object("m"),
             tags,
-            failed: Vec::new(),
-            reads: Default::default(),
-            skipped: Default::default(),
-            live: Default::default(),
-            model_inputs: Default::default(),
+            ..PublishTags::new(job, object("m"))
         }));
     };
     run(&mut log);
@@ -183,17 +177,11 @@ fn history_that_a_saved_segment_reads_does_not_expire() {
             as_of: 7,
         });
         log.apply(Command::PublishTags(PublishTags {
-            job: JobId(log.index),
-            manifest: object("m"),
             tags: vec![PublishedTag {
                 name: name("t"),
                 rows: 1,
             }],
-            failed: Vec::new(),
-            reads: Default::default(),
-            skipped: Default::default(),
-            live: Default::default(),
-            model_inputs: Default::default(),
+            ..PublishTags::new(JobId(log.index), object("m"))
         }));
     }
     assert_eq!(retained(&mut log), [2, 5, 6, 7]);

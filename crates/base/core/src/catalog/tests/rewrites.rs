@@ -32,14 +32,8 @@ fn manifest(job: JobId) -> String {
 
 fn result(job: JobId, tags: Vec<PublishedTag>) -> PublishTags {
     PublishTags {
-        job,
-        manifest: object(&manifest(job)),
         tags,
-        failed: Vec::new(),
-        reads: Default::default(),
-        skipped: Default::default(),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(job, object(&manifest(job)))
     }
 }
 

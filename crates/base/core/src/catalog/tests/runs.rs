@@ -26,14 +26,8 @@ fn a_run_is_published_once_on_all_shards_or_not_at_all() {
             rows: 1,
         }];
         Command::PublishTags(PublishTags {
-            job,
-            manifest: object("tag/1"),
             tags,
-            failed: Vec::new(),
-            reads: Default::default(),
-            skipped: Default::default(),
-            live: Default::default(),
-            model_inputs: Default::default(),
+            ..PublishTags::new(job, object("tag/1"))
         })
     };
     let job = open(&mut log);
@@ -92,14 +86,8 @@ fn what_a_run_has_published_is_told_by_its_job() {
         rows: 1,
     }];
     log.apply(Command::PublishTags(PublishTags {
-        job,
-        manifest: object("tag/1"),
         tags,
-        failed: Vec::new(),
-        reads: Default::default(),
-        skipped: Default::default(),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(job, object("tag/1"))
     }));
     // A rollback republishes the values as a new version, which belongs to no run.
     log.apply(Command::RollbackTag {
@@ -146,14 +134,9 @@ fn publish(log: &mut Log, job: JobId, tags: &[&str]) -> Vec<(String, u64)> {
     let reads = [("reader", "keeping"), ("second", "reader")];
     let reads = reads.map(|(tag, input)| (name(tag), BTreeSet::from([name(input)])));
     let outcome = log.apply(Command::PublishTags(PublishTags {
-        job,
-        manifest: object("tag/1"),
         tags: published.collect(),
-        failed: Vec::new(),
         reads: BTreeMap::from(reads),
-        skipped: Default::default(),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(job, object("tag/1"))
     }));
     let Outcome::Published(versions) = outcome else {
         panic!("{outcome:?}");
@@ -207,14 +190,8 @@ fn a_run_with_an_overtaken_tag_is_refused_while_a_coordinator_is_older() {
         rows: 1,
     });
     let refused = log.apply(Command::PublishTags(PublishTags {
-        job: slow,
-        manifest: object("m"),
         tags: tags.to_vec(),
-        failed: Vec::new(),
-        reads: Default::default(),
-        skipped: Default::default(),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(slow, object("m"))
     }));
     assert_eq!(refusal(refused), ErrorKind::Conflict);
 }
@@ -251,14 +228,9 @@ fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
             reason: FailureReason::Input(name("other")),
         });
         let publish = PublishTags {
-            job,
-            manifest: object("tag/1"),
             tags: published.collect(),
             failed: failed.collect(),
-            reads: Default::default(),
-            skipped: Default::default(),
-            live: Default::default(),
-            model_inputs: Default::default(),
+            ..PublishTags::new(job, object("tag/1"))
         };
         (job, log.apply(Command::PublishTags(publish)))
     };

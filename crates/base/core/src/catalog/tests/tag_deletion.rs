@@ -37,17 +37,11 @@ fn open(log: &mut Log, text: &str) -> JobId {
 
 fn publish(log: &mut Log, job: JobId, text: &str) -> Outcome {
     log.apply(Command::PublishTags(PublishTags {
-        job,
-        manifest: object(&format!("tag/{}/manifest", job.0)),
         tags: vec![PublishedTag {
             name: name(text),
             rows: 1,
         }],
-        failed: Vec::new(),
-        reads: Default::default(),
-        skipped: Default::default(),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(job, object(&format!("tag/{}/manifest", job.0)))
     }))
 }
 

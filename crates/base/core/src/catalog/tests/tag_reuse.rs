@@ -28,14 +28,9 @@ fn run(log: &mut Log, is_skipped: bool) -> (JobId, Outcome) {
         rows: 5,
     };
     let publish = Command::PublishTags(PublishTags {
-        job,
-        manifest: object(&format!("tag/{}/manifest", job.0)),
         tags: Vec::from_iter((!is_skipped).then_some(computed)),
-        failed: Vec::new(),
-        reads: Default::default(),
         skipped: BTreeSet::from_iter(is_skipped.then(|| name("t"))),
-        live: Default::default(),
-        model_inputs: Default::default(),
+        ..PublishTags::new(job, object(&format!("tag/{}/manifest", job.0)))
     });
     assert_eq!(publish.level() == TAG_REUSE_LEVEL, is_skipped);
     (job, log.apply(publish))

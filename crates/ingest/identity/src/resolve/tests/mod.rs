@@ -52,20 +52,12 @@ pub(super) fn person(shard: i64, ordinal: i64) -> OneId {
 /// A type without limits.
 fn declared(number: u16) -> IdentifierType {
     IdentifierType {
-        number,
-        name: Name::new(&format!("type{number}")).expect("a name"),
-        normalize: Normalizer::Trim,
-        normalize_version: 1,
-        region: None,
         priority: number,
-        blocked: Vec::new(),
-        blocked_patterns: Vec::new(),
-        limit: None,
-        unique: false,
-        quarantine: 50,
-        sharing_limit: None,
-        allowed: Vec::new(),
-        hash_of: None,
+        ..IdentifierType::new(
+            number,
+            Name::new(&format!("type{number}")).expect("a name"),
+            Normalizer::Trim,
+        )
     }
 }
 

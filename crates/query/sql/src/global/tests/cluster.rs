@@ -265,19 +265,8 @@ fn shard_at(shard: ShardId, people: &[Person], shards: u16, question: &Question)
         .iter()
         .zip(hot)
         .map(|(schema, hot)| TableAt {
-            schema: Arc::new(schema.clone()),
-            zone: Zone::UTC,
-            index: LogIndex(1 << 30),
             hot,
-            runs: Vec::new(),
-            departed: Arc::default(),
-            retracted: Arc::default(),
-            erased: Arc::default(),
-            hidden: Default::default(),
-            owners: Default::default(),
-            inputs: Vec::new(),
-            before: None,
-            history: None,
+            ..TableAt::new(Arc::new(schema.clone()), Zone::UTC, LogIndex(1 << 30))
         });
     let values = |value: &dyn Fn(&Person) -> Option<Value>| -> BTreeMap<u32, Value> {
         let there = own
