@@ -434,6 +434,7 @@ def scripts_pass_their_linters() -> None:
     run("ruff", "format", "--check", cwd=ROOT)
     for scripts in [TESTS, ROOT / "xtask/peers", ROOT / "tests/e2e/streams/peers"]:
         run("mypy", ".", cwd=scripts)
+    run("mypy", "--strict", ".", cwd=ROOT / "tests/e2e/import/generated")
     # MkDocs is installed only when the site is built.
     run("mypy", "--strict", "--ignore-missing-imports", ".", cwd=ROOT / "deploy/site")
     run("mypy", "--strict", ROOT / "deploy/package.py")

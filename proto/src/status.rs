@@ -353,7 +353,9 @@ mod tests {
         for (character, count) in [("x", 50_000), ("表", 50_000), (" ", 50_000), ("表", 900)] {
             let name = character.repeat(count);
             let error = RemoteError {
-                diagnostic: Some(Box::new(Diagnostic::new("unknown").with("name", name))),
+                diagnostic: Some(Box::new(
+                    Diagnostic::new("unknown").with("name", name.clone()),
+                )),
                 ..RemoteError::new(
                     ErrorKind::Invalid,
                     format!("unknown table `{name}`: list the tables"),

@@ -327,9 +327,11 @@ fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile
         columns.retain(|one| !matches!(one.column_type, Int | Float | Decimal { .. }));
     }
     let is_time = |column: &ColumnShape| table.time.as_ref() == Some(&column.name);
-    let has_time = columns.iter().any(|one| is_time(one) && one.nulls == 0);
     let lists_cards = table.is_state == Some(true);
-    if lists_cards && !has_time {
+    let rows = sample.columns.first().map_or(0, |one| one.values.len());
+    let time = columns.iter().find(|one| is_time(one));
+    let has_time = time.is_some_and(|one| one.is_mostly_filled(rows as u64));
+    if lists_cards && time.is_none_or(|one| one.nulls > 0) {
         // The only date in a list of cards may be an expiry, which some cards lack.
         table.time = None;
     }

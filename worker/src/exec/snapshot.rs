@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use futures::future::join_all;
-use tagma_core::id::Owners;
 use tagma_core::job::{EARLIER_VERSION_PREFIX, ShardPlan};
 use tagma_core::live::VersionKey;
 use tagma_core::schema::{Name, TableSchema};

@@ -23,7 +23,7 @@ import { Warnings } from "@/ui/Warnings";
 import { Concepts, idOf, useConceptName } from "./Concepts";
 import classes from "./Events.module.css";
 import { Preview, Totals } from "./Preview";
-import { Questions } from "./Questions";
+import { needsAnswer, Questions } from "./Questions";
 import { useT } from "./texts";
 import { editOf, type Hints, hasUnclassified, useConceptRun, useProposal } from "./useProposal";
 
@@ -131,6 +131,7 @@ export function Proposal({ loaded, hints, empty }: Props) {
   if (purchase) edits.unshift(editOf(event?.edit, !isCatalogue));
   const previews = [isCatalogue ? undefined : purchase, ...concepts.map((one) => one.preview)];
   const lacksClass = previews.some(hasUnclassified);
+  const lacksAnswer = Boolean(purchase) && needsAnswer(questions);
   const isBusy = proposal.isBusy || apply.isPending || remove.isPending;
   // Another source changes confirmed figures, so its effects are shown first.
   const extendsSaved = (one: ConceptProposal) => Boolean(one.preview && one.edit?.revision);
@@ -153,7 +154,7 @@ export function Proposal({ loaded, hints, empty }: Props) {
         </Button>
       )}
       <Button
-        disabled={isBusy || query.isError || edits.length === 0 || lacksClass}
+        disabled={isBusy || query.isError || edits.length === 0 || lacksClass || lacksAnswer}
         onClick={() =>
           needsPlan ? setPlanning(true) : apply.mutate({ edits }, { onSuccess: onSaved })
         }
@@ -176,12 +177,12 @@ export function Proposal({ loaded, hints, empty }: Props) {
       <Stack gap="sm" aria-busy={query.isPlaceholderData}>
         <ChangeError error={apply.error} proposal={{ edits }} />
         <ErrorNotice error={query.error ?? remove.error} />
-        {lacksClass && <Warnings of={{ warnings: [t("propose.classify")] }} />}
+        {lacksClass && !lacksAnswer && <Warnings of={{ warnings: [t("propose.classify")] }} />}
         {purchase && (
           <Stack gap="xs" className={classes.part}>
             {proposed.length > 0 && <Text fw={600}>{conceptName("purchase")}</Text>}
             {isCatalogue && <Warnings of={purchase} />}
-            {isCatalogue ? ask(questions) : show(purchase, questions)}
+            {isCatalogue || lacksAnswer ? ask(questions) : show(purchase, questions)}
           </Stack>
         )}
         <Concepts concepts={proposed} omitted={omitted} onOmit={setOmitted}>

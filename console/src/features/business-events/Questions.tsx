@@ -3,6 +3,7 @@ import { Radio, Select, Stack } from "@mantine/core";
 import { useState } from "react";
 import type { ProposalQuestion } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { useMessageText } from "@/i18n/errors";
+import { Warnings } from "@/ui/Warnings";
 import classes from "./Events.module.css";
 import { useT } from "./texts";
 
@@ -14,6 +15,9 @@ interface QuestionProps {
   onAnswer(key: string, value: string): void;
 }
 
+/** Whether sales depend on a question whose answer must not be assumed. */
+export const needsAnswer = (questions: ProposalQuestion[]) => questions.some((one) => one.required);
+
 export function Questions({ questions, answers, othersLabel, onAnswer }: QuestionProps) {
   const t = useT();
   const text = useMessageText();
@@ -23,12 +27,13 @@ export function Questions({ questions, answers, othersLabel, onAnswer }: Questio
   const others = questions.filter((question) => !asked.includes(question));
   const field = (question: ProposalQuestion) => ({
     label: text(question.text, question.textDetail),
-    value: answers[question.key] ?? question.answer,
+    value: answers[question.key] ?? (question.required ? null : question.answer),
   });
   const optionsOf = ({ options }: ProposalQuestion) =>
     options.map((one) => ({ value: one.value, label: text(one.text, one.textDetail) }));
   return (
     <>
+      {needsAnswer(questions) && <Warnings of={{ warnings: [t("propose.answer")] }} />}
       {asked.map((question) => (
         <Radio.Group
           key={question.key}

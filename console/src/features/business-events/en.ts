@@ -50,6 +50,7 @@ export const en = {
   "total.net": "Net sales",
   "propose.title": "Is this how you count purchases?",
   "propose.help": "Confirm it once. Sales, audiences, tags and reports will all follow it.",
+  "propose.answer": "Sales depend on the questions below. Answer them to continue.",
   "propose.classify": "Choose how each unclassified status is treated, and then confirm.",
   "propose.confirm": "Confirm the definition",
   "propose.orders": "Add these orders to “{{event}}”?",

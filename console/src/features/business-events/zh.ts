@@ -47,6 +47,7 @@ export const zh: Translation<typeof en> = {
   "total.net": "净销售额",
   "propose.title": "确认“购买”的统计口径",
   "propose.help": "只需确认一次，销售额、人群、标签和活动报告都将按此统计。",
+  "propose.answer": "销售额取决于下面的问题，请回答后继续。",
   "propose.classify": "请先为每个未归类的状态选择处理方式，再确认。",
   "propose.confirm": "确认口径",
   "propose.orders": "将这些订单并入“{{event}}”？",

@@ -18,7 +18,7 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
-import { Questions } from "../../business-events/Questions";
+import { needsAnswer, Questions } from "../../business-events/Questions";
 import { acceptProposedZone } from "../../timezone/TimezoneNotice";
 import { browserCountry } from "../defaults";
 import { useT } from "../texts";
@@ -153,7 +153,8 @@ export function ImportReview(props: Props) {
     );
   }
   const isBlocked = !omitsUnreadable && model?.skipped.some(({ unreadable }) => unreadable);
-  const isReady = query.isSuccess && !query.isPlaceholderData && query.data.tables.length > 0;
+  const current = query.isSuccess && !query.isPlaceholderData ? query.data : undefined;
+  const isReady = current && current.tables.length > 0 && !needsAnswer(current.questions);
   function startOver() {
     setAnswers(NO_ANSWERS);
     onBack();

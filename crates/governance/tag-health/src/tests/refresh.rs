@@ -1,6 +1,6 @@
 //! Staleness and the timing of refreshes, on a catalog that applies real log entries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use tagma_core::{
     LogIndex, ShardId, TagVersion, Term,

@@ -29,7 +29,7 @@ pub struct FileShape<'a> {
     pub key: &'a [Name],
     /// Whether a column orders the rows with the same key.
     pub has_version: bool,
-    /// Whether every row has a time.
+    /// Whether nearly every row has a time.
     pub has_time: bool,
     /// Its columns.
     pub columns: &'a [ColumnShape],
@@ -46,6 +46,14 @@ pub struct ColumnShape {
     pub distinct: u64,
     /// The number of rows without a value.
     pub nulls: u64,
+}
+
+impl ColumnShape {
+    /// Whether at least nine in ten of `rows` rows have a value. A few blank times are mistakes,
+    /// which must not make each later file replace the whole table.
+    pub fn is_mostly_filled(&self, rows: u64) -> bool {
+        self.nulls <= rows / 10
+    }
 }
 
 /// How to declare a table so that its later files are loaded correctly.

@@ -72,7 +72,7 @@ fn proposal(preview: &PreviewUploadResponse, target: Option<&LoadOptions>) -> Ne
         has_version: target.is_some_and(|target| target.version.is_some()),
         has_time: columns
             .iter()
-            .any(|column| column.nulls == 0 && is_time(column)),
+            .any(|column| column.is_mostly_filled(rows) && is_time(column)),
         columns: &columns,
     };
     let proposed = propose_next_file_for_rows(&shape, rows);

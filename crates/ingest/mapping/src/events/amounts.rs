@@ -11,14 +11,15 @@ use tagma_core::{
 };
 
 use super::{
+    formula::{Formula, TOLERANCE, numbers, unnamed_numbers},
     questions::{none_option, plain_option},
-    sample::Spread,
+    sample::{Sample, Spread},
     source::{SourceDraft, expression},
-    words::{self, data_columns, is_number, is_text},
+    words::{self, is_number, is_text},
 };
 
-/// Amounts that differ by less are equal.
-const TOLERANCE: f64 = 0.005;
+/// A column with greater numbers is not offered as the quantity of a line.
+const COUNT_MAX: f64 = 100.0;
 
 /// What suggests an amount, from the best reason to the weakest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,9 +44,9 @@ enum Basis {
     Summed,
 }
 
-/// A possible amount: the product of some columns.
+/// A possible amount.
 struct Amount<'a> {
-    factors: Vec<&'a Name>,
+    formula: Formula<'a>,
     basis: Basis,
 }
 
@@ -57,6 +58,16 @@ pub(super) fn money_columns(table: &TableSchema) -> Vec<&Name> {
     let roles = [words::PAID, words::AMOUNT, words::PRICE];
     let columns = roles.iter().flat_map(|role| role.columns(table, is_number));
     columns.collect()
+}
+
+/// The columns that may have the amount in a table of refunds, the most likely first.
+pub(super) fn refund_columns(table: &TableSchema) -> Vec<&Name> {
+    let lists = [
+        words::REFUND.columns(table, is_number),
+        money_columns(table),
+    ];
+    let named = lists.into_iter().find(|names| !names.is_empty());
+    named.unwrap_or_else(|| words::MONEY.columns(table, is_number))
 }
 
 /// The column with the currency of a source's amount, unless the amount converts it.
@@ -95,15 +106,15 @@ fn repeated_option(column: &str, has_line_number: bool) -> (String, Message) {
     (column.to_owned(), text)
 }
 
-impl Amount<'_> {
-    fn product(&self) -> String {
-        Vec::from_iter(self.factors.iter().copied().map(quoted)).join(" * ")
+impl<'a> Amount<'a> {
+    fn new(factors: &[&'a Name], basis: Basis) -> Self {
+        let formula = Formula::of(factors);
+        Self { formula, basis }
     }
 
     fn option(&self) -> (String, Message) {
-        let text = Vec::from_iter(self.factors.iter().map(|name| name.as_str())).join(" * ");
+        let text = self.formula.text();
         match self.basis {
-            Basis::Absent => none_option(),
             Basis::Total => {
                 let column = text.as_str();
                 let text = message!("proposal_total", "{column}, once for each order", column);
@@ -112,7 +123,7 @@ impl Amount<'_> {
             Basis::Summed => (format!("sum({text})"), repeated_option(&text, false).1),
             Basis::FirstLine => repeated_option(&text, true),
             Basis::Repeated => repeated_option(&text, false),
-            _ => plain_option(&text),
+            _ => self.formula.option(),
         }
     }
 }
@@ -120,24 +131,30 @@ impl Amount<'_> {
 impl<'a> SourceDraft<'a, '_> {
     pub(super) async fn choose_amounts(&mut self) -> Result<()> {
         let amount = self.choose_amount()?;
-        let has_amount = !amount.factors.is_empty() || self.child.is_some();
+        self.choose_unit(self.table, &amount.formula, None)?;
+        let has_amount = !amount.formula.factors.is_empty() || self.child.is_some();
         if !has_amount || self.is_refund_table || self.source.refunds.is_some() {
             return Ok(());
         }
-        let mut signed = amount.factors.clone();
+        let mut signed = amount.formula.factors.clone();
         signed.extend(self.quantity());
         if self.needs_order_keys() {
-            // Refund lines would repeat a negative total. It reduces sales instead.
-            signed.clear();
+            signed = Vec::from_iter(self.negative_total(&amount.formula)?);
         }
-        let mut negative = None;
+        let mut negative: Vec<&Name> = Vec::new();
         for name in signed {
-            if self.host.has_negative(&self.table.name, name).await? {
-                negative = Some(name);
-                break;
+            let is_negative = |name, row| self.sample.number(name, row) < 0.0;
+            let is_known = |row| negative.iter().any(|known| is_negative(known, row));
+            let has_rows = self
+                .sample
+                .any(&|row| is_negative(name, row) && !is_known(row));
+            if has_rows
+                || (negative.is_empty() && self.host.has_negative(&self.table.name, name).await?)
+            {
+                negative.push(name);
             }
         }
-        self.choose_refunds(&amount, negative)?;
+        self.choose_refunds(&amount, &negative)?;
         if self.has_order_keys() {
             return Ok(());
         }
@@ -149,7 +166,7 @@ impl<'a> SourceDraft<'a, '_> {
         let Some(line) = &self.total_line else {
             return Ok(());
         };
-        let total = amount.factors[0];
+        let total = amount.formula.factors[0];
         if let Some(refund) = self.line_refund(total).map(quoted) {
             let value = format!("CASE WHEN {line} THEN {} ELSE 0 END", quoted(total));
             self.total_line = Some(format!("({line} OR {refund} <> 0)"));
@@ -176,10 +193,12 @@ impl<'a> SourceDraft<'a, '_> {
     /// The most likely amount of one line, beside the order's total.
     pub(super) fn line_amount(&self) -> Option<String> {
         let amount = self.amounts().into_iter().find(|one| match one.basis {
-            Basis::Paid | Basis::Named => self.sample.spread(one.factors[0]) == Spread::PerLine,
+            Basis::Paid | Basis::Named => {
+                self.sample.spread(one.formula.factors[0]) == Spread::PerLine
+            }
             other => other == Basis::Price,
         });
-        amount.map(|amount| amount.product())
+        amount.map(|amount| amount.formula.sql())
     }
 
     /// Whether the source may have `total`.
@@ -208,14 +227,13 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     fn value(&self, amount: &Amount<'_>, row: usize) -> f64 {
-        let factors = amount.factors.iter();
-        factors.map(|name| self.sample.number(name, row)).product()
+        amount.formula.value(&self.sample, row)
     }
 
     fn basis(&self, name: &Name) -> Basis {
         let table = self.table;
         let sample = &self.sample;
-        let is_refund = self.is_refund_table && words::REFUND.fits(table, name);
+        let is_refund = self.is_refund_table && refund_columns(table).contains(&name);
         let is_paid = is_refund || words::PAID.fits(table, name);
         let is_zero =
             !sample.rows.is_empty() && !sample.any(&|row| sample.number(name, row) != 0.0);
@@ -243,32 +261,23 @@ impl<'a> SourceDraft<'a, '_> {
     fn amounts(&self) -> Vec<Amount<'a>> {
         let mut names = Vec::new();
         if self.is_refund_table {
-            names = words::REFUND.columns(self.table, is_number);
+            names = refund_columns(self.table);
         }
         names.extend(money_columns(self.table));
-        let numbers = data_columns(self.table).filter(|one| is_number(one.column_type));
-        names.extend(numbers.map(|one| &one.name));
-        let mut amounts = vec![Amount {
-            factors: Vec::new(),
-            basis: Basis::Absent,
-        }];
+        names.extend(numbers(self.table));
+        let mut amounts = vec![Amount::new(&[], Basis::Absent)];
         for name in names {
-            if amounts.iter().any(|known| known.factors == [name]) {
+            if amounts.iter().any(|known| known.formula.factors == [name]) {
                 continue;
             }
             let basis = self.basis(name);
             if let Some(quantity) = self.quantity().filter(|_| basis == Basis::Price) {
-                let factors = vec![name, quantity];
-                amounts.push(Amount { factors, basis });
+                amounts.push(Amount::new(&[name, quantity], basis));
             }
-            if basis == Basis::Total {
-                amounts.push(Amount {
-                    factors: vec![name],
-                    basis: Basis::Summed,
-                });
+            if basis == Basis::Total || self.is_repeated_total(name) && basis == Basis::Unnamed {
+                amounts.push(Amount::new(&[name], Basis::Summed));
             }
-            let factors = vec![name];
-            amounts.push(Amount { factors, basis });
+            amounts.push(Amount::new(&[name], basis));
         }
         amounts.sort_by_key(|amount| amount.basis);
         let total = amounts
@@ -292,13 +301,26 @@ impl<'a> SourceDraft<'a, '_> {
         let mut roles = [words::PAID, words::ORDER_TOTAL].into_iter();
         total.basis == Basis::Total
             && lines.basis == Basis::Named
-            && self.sample.spread(lines.factors[0]) == Spread::PerLine
-            && roles.any(|role| role.fits(self.table, total.factors[0]))
+            && self.sample.spread(lines.formula.factors[0]) == Spread::PerLine
+            && roles.any(|role| role.fits(self.table, total.formula.factors[0]))
             && self.sample.orders.iter().any(differs)
     }
 
     fn choose_amount(&mut self) -> Result<Amount<'a>> {
         let mut amounts = self.amounts();
+        let mut is_unclear = false;
+        let basis = amounts[0].basis;
+        if matches!(basis, Basis::Paid | Basis::Named | Basis::Price) && !self.is_refund_table {
+            let net = amounts[0].formula.net(self.table, &self.sample);
+            amounts.retain(|amount| !net.formulas.contains(&amount.formula));
+            let formulas = net.formulas.into_iter();
+            amounts.splice(0..0, formulas.map(|formula| Amount { formula, basis }));
+            is_unclear = !net.is_clear;
+        }
+        let known = Vec::from_iter(amounts.iter().map(|amount| amount.formula.clone()));
+        let further = self.further_formulas("amount", self.table, None, &known);
+        let basis = Basis::Unnamed;
+        amounts.extend(further.into_iter().map(|formula| Amount { formula, basis }));
         let best = &amounts[0];
         let is_rival = |other: &Amount<'_>| {
             let differs = |row| (self.value(best, row) - self.value(other, row)).abs() > TOLERANCE;
@@ -309,15 +331,19 @@ impl<'a> SourceDraft<'a, '_> {
             let competes = other.basis == best.basis || (is_total && best.basis != Basis::Paid);
             competes && self.sample.any(&differs)
         };
-        let is_once =
-            matches!(best.factors[..], [only] if self.sample.spread(only) == Spread::Once);
+        let only = best.formula.column();
+        let is_once = only.is_some_and(|only| self.sample.spread(only) == Spread::Once);
         let has_amount_in_lines = self.child.is_some() && best.basis == Basis::Absent;
         let is_guess = best.basis > Basis::Named && !has_amount_in_lines;
-        let is_doubtful = is_once || is_guess || amounts[1..].iter().any(is_rival);
+        is_unclear |= self.has_unnamed_money();
+        let is_doubtful = is_unclear || is_once || is_guess || amounts[1..].iter().any(is_rival);
         let options = amounts.iter().map(Amount::option).collect();
         let text = message!("proposal_amount", "Which amount was actually paid?");
         let amount = amounts.swap_remove(self.decide("amount", text, options, is_doubtful)?);
-        if let [only] = amount.factors[..] {
+        if is_unclear {
+            self.require("amount");
+        }
+        if let Some(only) = amount.formula.column() {
             self.used.push(only);
             self.total_line = if matches!(amount.basis, Basis::Total | Basis::FirstLine) {
                 self.first_line()
@@ -327,13 +353,57 @@ impl<'a> SourceDraft<'a, '_> {
             };
             let is_total = amount.basis == Basis::Total
                 || self.total_line.is_some()
+                || (amount.basis == Basis::Unnamed && self.is_repeated_total(only))
                 || (amount.basis != Basis::Summed && self.is_order_event(only));
             self.total = (is_total && self.supports_total()).then_some(only);
         }
-        if !amount.factors.is_empty() {
-            self.source.amount = Some(expression(&amount.product())?);
+        if !amount.formula.factors.is_empty() {
+            self.source.amount = Some(expression(&amount.formula.sql())?);
         }
         Ok(amount)
+    }
+
+    /// The amounts besides `known` that a question offers: the user's answer, and without names,
+    /// the products of the unnamed numbers with a count. `sample` is that of a child `table`.
+    pub(super) fn further_formulas(
+        &self,
+        topic: &str,
+        table: &'a TableSchema,
+        sample: Option<&Sample>,
+        known: &[Formula<'a>],
+    ) -> Vec<Formula<'a>> {
+        let sample = sample.unwrap_or(&self.sample);
+        let is_count = |name| {
+            !sample.any(&|row| {
+                let count = sample.number(name, row).abs();
+                count.fract() != 0.0 || !(1.0..=COUNT_MAX).contains(&count)
+            })
+        };
+        let mut found = Vec::new();
+        let unnamed = unnamed_numbers(table);
+        for price in unnamed
+            .iter()
+            .filter(|name| money_columns(table).is_empty() && !is_count(name))
+        {
+            found.push(Formula::of(&[price]));
+            let counts = numbers(table).into_iter().filter(|name| is_count(name));
+            found.extend(counts.map(|count| Formula::of(&[price, count])));
+        }
+        let mut found = Vec::from_iter(
+            found
+                .iter()
+                .flat_map(|gross| gross.with_deductions(table, sample)),
+        );
+        if let Some(answer) = self.answer(topic) {
+            found.retain(|formula| formula.text() != answer);
+            found.extend(
+                Formula::all(table)
+                    .into_iter()
+                    .find(|one| one.text() == answer),
+            );
+        }
+        found.retain(|formula| !known.contains(formula));
+        found
     }
 
     /// Whether the amount is what remains after the refund: the two add up to another column.
@@ -362,14 +432,24 @@ impl<'a> SourceDraft<'a, '_> {
             })
     }
 
-    fn choose_refunds(&mut self, amount: &Amount<'_>, negative: Option<&Name>) -> Result<()> {
+    fn choose_refunds(&mut self, amount: &Amount<'a>, negative: &[&Name]) -> Result<()> {
         let mut likely: Vec<RefundOption> = Vec::new();
         let mut unlikely = Vec::new();
         let mut has_repeated = false;
-        for name in words::REFUND.columns(self.table, is_number) {
+        let named = words::REFUND.columns(self.table, is_number);
+        let mut unnamed = amount.formula.possible_deductions(self.table, &self.sample);
+        if amount.formula.factors.is_empty() {
+            unnamed = unnamed_numbers(self.table);
+            unnamed.retain(|name| self.sample.any(&|row| self.sample.number(name, row) == 0.0));
+        }
+        unnamed.retain(|name| {
+            !self.is_set_flag(name) && !amount.formula.depends_on(self.table, &self.sample, name)
+        });
+        for &name in named.iter().chain(&unnamed) {
             let mut option = plain_option(name.as_str());
             let mut value = quoted(name);
-            let mut is_likely = !self.is_net_of(amount, name) && !self.is_set_flag(name);
+            let mut is_likely =
+                named.contains(&name) && !self.is_net_of(amount, name) && !self.is_set_flag(name);
             // A line's own refund never exceeds its amount.
             let exceeds = |row| self.sample.number(name, row) > self.value(amount, row) + TOLERANCE;
             let counts_once = self.total_line.is_some() || self.needs_order_keys();
@@ -389,21 +469,22 @@ impl<'a> SourceDraft<'a, '_> {
                 &mut unlikely
             };
             list.push((option, Some(Refunds::Column(expression(&value)?))));
-            self.used.push(name);
+            self.used.extend(named.contains(&name).then_some(name));
         }
-        if let Some(column) = negative {
+        if let Some(column) = negative.first() {
             let text = message!(
                 "proposal_negative",
                 "rows in which {column} is negative",
                 column
             );
-            let refunds = Refunds::Where(expression(&format!("{} < 0", quoted(column)))?);
+            let tests = negative.iter().map(|name| format!("{} < 0", quoted(name)));
+            let refunds = Refunds::Where(expression(&Vec::from_iter(tests).join(" OR "))?);
             likely.push((("negative".to_owned(), text), Some(refunds)));
         }
         let is_doubtful = has_repeated
             || likely.len() > 1
             || !unlikely.is_empty()
-            || negative.is_some_and(|name| self.doubts_negative_rows(name));
+            || negative.iter().any(|name| self.doubts_negative_rows(name));
         likely.push((none_option(), None));
         let (options, mut forms): (Vec<_>, Vec<_>) = likely.into_iter().chain(unlikely).unzip();
         let text = message!(
@@ -411,6 +492,9 @@ impl<'a> SourceDraft<'a, '_> {
             "Which refunds must be subtracted from the amount?"
         );
         let chosen = self.decide("refunds", text, options, is_doubtful)?;
+        if !unnamed.is_empty() && named.is_empty() {
+            self.require("refunds");
+        }
         self.source.refunds = forms.swap_remove(chosen);
         Ok(())
     }

@@ -136,6 +136,9 @@ impl SourceDraft<'_, '_> {
             options.collect(),
             excluded > 0 || is_unexplained,
         )?;
+        if is_unexplained {
+            self.require(&topic);
+        }
         self.conditions.extend(choices.swap_remove(chosen).2);
         Ok(())
     }

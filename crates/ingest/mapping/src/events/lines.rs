@@ -4,13 +4,13 @@ use tagma_core::{
     business_event::{Definitions, SourceLines, StatusClass, column},
     error::ServiceResult as Result,
     message,
-    schema::{ColumnType, Name, TableSchema},
+    schema::{Name, TableSchema},
     segment::Scalar,
-    sql_text::quoted,
 };
 
 use super::{
     amounts::money_columns,
+    formula::{Formula, numbers, unnamed_numbers},
     questions::{none_option, plain_option},
     sample::Sample,
     source::{SourceDraft, expression, is_none_of},
@@ -42,7 +42,15 @@ pub(super) fn orders_of<'s>(
 
 fn holds_lines(child: &TableSchema) -> bool {
     !words::REFUND_TABLE.fits_table(child)
-        && (has_products(child) || !money_columns(child).is_empty())
+        && (has_products(child)
+            || !money_columns(child).is_empty()
+            || has_only_unnamed_numbers(child))
+}
+
+/// Whether a table has numbers, and the name of none says what it is.
+pub(super) fn has_only_unnamed_numbers(table: &TableSchema) -> bool {
+    let is_named = |name: &Name| words::names_a_number(table, name);
+    !unnamed_numbers(table).is_empty() && !numbers(table).into_iter().any(is_named)
 }
 
 fn has_products(child: &TableSchema) -> bool {
@@ -50,56 +58,6 @@ fn has_products(child: &TableSchema) -> bool {
     roles
         .iter()
         .any(|one| !one.columns(child, is_code).is_empty())
-}
-
-/// A possible amount of a line.
-struct LineAmount<'a> {
-    /// As the user answers it. Empty: there is none.
-    text: String,
-    sql: String,
-    /// The column that has the amount or the price.
-    column: Option<&'a Name>,
-    /// Whether the names and the values leave no doubt about its meaning.
-    is_clear: bool,
-}
-
-impl<'a> LineAmount<'a> {
-    fn of(column: &'a Name, is_clear: bool) -> Self {
-        Self {
-            text: column.to_string(),
-            sql: quoted(column),
-            column: Some(column),
-            is_clear,
-        }
-    }
-
-    /// This amount followed by `rest`, in which `{}` stands for another column's `sql`.
-    fn with(&self, rest: &str, name: &Name, sql: &str, is_clear: bool) -> Self {
-        Self {
-            text: format!("{} {}", self.text, rest.replace("{}", name.as_str())),
-            sql: format!("{} {}", self.sql, rest.replace("{}", sql)),
-            column: self.column,
-            is_clear,
-        }
-    }
-
-    /// The ways to deduct a discount: as a share of the amount, or as an amount itself.
-    fn discounted(&self, child: &TableSchema, discount: &Name, sample: &Sample) -> Vec<Self> {
-        let sql = format!("coalesce({}, 0)", quoted(discount));
-        if words::PERCENT.fits(child, discount) {
-            return vec![self.with("* (1 - {} * 0.01)", discount, &sql, true)];
-        }
-        let is_share = !sample.any(&|row| !(0.0..=1.0).contains(&sample.number(discount, row)));
-        let is_given = sample.any(&|row| sample.number(discount, row) != 0.0);
-        let mut amounts = vec![
-            self.with("* (1 - {})", discount, &sql, is_given),
-            self.with("- {}", discount, &sql, false),
-        ];
-        if !is_share {
-            amounts.reverse();
-        }
-        amounts
-    }
 }
 
 /// Whether an amount stays within the price of one unit on all lines with several units. It is
@@ -110,14 +68,11 @@ fn is_per_unit(sample: &Sample, amount: &Name, price: &Name, quantity: &Name) ->
     sample.any(&has_several) && !sample.any(&|row| has_several(row) && exceeds(row))
 }
 
-/// All possible amounts of a child's rows, the most likely first.
-fn line_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> Vec<LineAmount<'a>> {
+/// The amounts that names suggest for a child's rows, the most likely first, and whether that one
+/// has a rival.
+fn named_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> (Vec<Formula<'a>>, bool) {
     let quantity = words::QUANTITY.columns(child, is_number).first().copied();
-    let discount = words::DISCOUNT.columns(child, is_number).first().copied();
-    let mut amounts = Vec::new();
-    for name in words::PAID.columns(child, is_number) {
-        amounts.push(LineAmount::of(name, true));
-    }
+    let paid = words::PAID.columns(child, is_number);
     let mut prices = words::PRICE.columns(child, is_number);
     if prices.is_empty() {
         prices = words::LIST_PRICE.columns(child, is_number);
@@ -128,37 +83,17 @@ fn line_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> Vec<LineAmount<'
     if let Some((price, quantity)) = unit_price.zip(quantity) {
         named.retain(|name| !is_per_unit(sample, name, price, quantity));
     }
-    for &name in &named {
-        amounts.push(LineAmount::of(name, named.len() == 1 && discount.is_none()));
+    let has_rival = match named.len() {
+        0 => prices.len() != 1 || quantity.is_none(),
+        count => count > 1,
+    };
+    let mut amounts = Vec::from_iter(paid.iter().chain(&named).map(|name| Formula::of(&[name])));
+    for price in prices {
+        amounts.push(Formula::of(&Vec::from_iter(
+            [price].into_iter().chain(quantity),
+        )));
     }
-    for &name in &prices {
-        let mut gross = LineAmount::of(name, false);
-        if let Some(quantity) = quantity {
-            gross = gross.with("* {}", quantity, &quoted(quantity), prices.len() == 1);
-        }
-        if let Some(discount) = discount {
-            for mut net in gross.discounted(child, discount, sample) {
-                net.is_clear &= gross.is_clear;
-                amounts.push(net);
-            }
-        }
-        amounts.push(gross);
-    }
-    amounts.push(LineAmount {
-        text: String::new(),
-        sql: String::new(),
-        column: None,
-        is_clear: false,
-    });
-    let numbers = data_columns(child).filter(|one| is_number(one.column_type));
-    amounts.extend(numbers.map(|one| LineAmount::of(&one.name, false)));
-    let mut distinct: Vec<LineAmount<'a>> = Vec::new();
-    for amount in amounts {
-        if distinct.iter().all(|known| known.text != amount.text) {
-            distinct.push(amount);
-        }
-    }
-    distinct
+    (amounts, has_rival && paid.is_empty())
 }
 
 impl<'a> SourceDraft<'a, '_> {
@@ -239,48 +174,37 @@ impl<'a> SourceDraft<'a, '_> {
 
     fn choose_line_amount(
         &mut self,
-        child: &TableSchema,
+        child: &'a TableSchema,
         sample: &Sample,
     ) -> Result<Option<Scalar>> {
-        let amounts = line_amounts(child, sample);
-        let options = amounts.iter().map(|amount| match amount.column {
-            Some(_) => plain_option(&amount.text),
-            None => none_option(),
-        });
+        let (named, has_rival) = named_amounts(child, sample);
+        let net = named.first().map(|best| best.net(child, sample));
+        let is_unclear = net
+            .as_ref()
+            .map_or(self.has_unnamed_money(), |net| !net.is_clear);
+        let mut candidates = net.map(|net| net.formulas).unwrap_or_default();
+        candidates.extend(named.into_iter().chain([Formula::default()]));
+        candidates.extend(numbers(child).into_iter().map(|name| Formula::of(&[name])));
+        candidates.extend(self.further_formulas("line_amount", child, Some(sample), &[]));
+        let mut amounts = Vec::new();
+        for amount in candidates {
+            if !amounts.contains(&amount) {
+                amounts.push(amount);
+            }
+        }
+        let options = amounts.iter().map(Formula::option).collect();
         let text = message!("proposal_line_amount", "What is the amount of one line?");
         // With a total, sales are right whatever the lines add up to.
         let has_total = self.source.amount.is_some();
-        let is_doubtful = !amounts[0].is_clear && !has_total;
-        let amount = &amounts[self.decide("line_amount", text, options.collect(), is_doubtful)?];
-        let Some(name) = amount.column else {
-            return Ok(None);
-        };
-        if !has_total && self.is_in_cents(child, name, sample)? {
-            return expression(&format!("({}) * 0.01", amount.sql)).map(Some);
+        let is_doubtful = (is_unclear || has_rival) && !has_total;
+        let amount = &amounts[self.decide("line_amount", text, options, is_doubtful)?];
+        if is_unclear {
+            self.require("line_amount");
         }
-        expression(&amount.sql).map(Some)
-    }
-
-    /// Payment systems store amounts as integers, in hundredths of the currency.
-    fn is_in_cents(&mut self, child: &TableSchema, name: &Name, sample: &Sample) -> Result<bool> {
-        let declared = child.column(name.as_str());
-        let is_integer = declared.is_some_and(|one| one.column_type == ColumnType::Int);
-        // Refunds on the orders or the lines would be in another unit than the amount.
-        let has_refunds =
-            self.source.refunds.is_some() || !words::REFUND.columns(child, is_number).is_empty();
-        if !is_integer || has_refunds {
-            return Ok(false);
+        if !has_total {
+            self.choose_unit(child, amount, Some(sample))?;
         }
-        let is_round = !sample.any(&|row| sample.number(name, row) % 100.0 != 0.0);
-        let options = vec![
-            ("no".to_owned(), message!("proposal_whole_units", "no")),
-            (
-                "yes".to_owned(),
-                message!("proposal_hundredths", "yes, divide it by 100"),
-            ),
-        ];
-        let text = message!("proposal_cents", "Is `{column}` in cents?", column = name);
-        let is_doubtful = is_round || words::CENTS.fits(child, name);
-        Ok(self.decide("cents", text, options, is_doubtful)? == 1)
+        let has_amount = !amount.factors.is_empty();
+        has_amount.then(|| expression(&amount.sql())).transpose()
     }
 }

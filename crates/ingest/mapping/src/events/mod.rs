@@ -4,14 +4,17 @@
 //! decides becomes a [`Question`], or an unclassified status. Nothing here saves a definition.
 
 mod amounts;
+mod cents;
 mod concepts;
 mod conversion;
 mod flags;
+mod formula;
 mod further_sources;
 mod host;
 mod inferred_statuses;
 mod lines;
 mod lookups;
+mod order_key;
 mod prepaid;
 mod preview;
 mod properties;

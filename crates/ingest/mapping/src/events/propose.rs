@@ -13,10 +13,11 @@ use tagma_core::{
 };
 
 use super::{
-    amounts::money_columns,
+    amounts::{money_columns, refund_columns},
+    cents::{divide_cents, has_cents},
     concepts::Headers,
     host::Host,
-    lines::{line_tables, orders_of},
+    lines::{has_only_unnamed_numbers, line_tables, orders_of},
     lookups::{Linker, MATCH_PERCENT_MIN, link_columns},
     prepaid::holds_top_ups,
     properties::{SourcePart, add_properties, share_with_refunds},
@@ -136,12 +137,10 @@ pub(crate) fn can_be_source(table: &TableSchema) -> bool {
 }
 
 fn holds_refunds(table: &TableSchema) -> bool {
-    let mut amounts = words::REFUND.columns(table, is_number);
-    amounts.extend(money_columns(table));
     let is_dated_child = table.parent.is_some() && !time_columns(table).is_empty();
     (can_be_source(table) || is_dated_child)
         && words::REFUND_TABLE.fits_table(table)
-        && !amounts.is_empty()
+        && (!refund_columns(table).is_empty() || has_only_unnamed_numbers(table))
 }
 
 /// The warning for a table that is requested with orders, but gives them neither lines nor refunds.
@@ -460,6 +459,9 @@ impl EventDraft<'_> {
         if let Some(target) = targets[chosen] {
             if derived.source.occurrence.len() != sources[target].occurrence.len() {
                 derived.source.occurrence.clear();
+            }
+            if has_cents(&sources[target]) {
+                divide_cents(&mut derived.source, &[table])?;
             }
             sources[target].refunds = Some(Refunds::Table(Box::new(derived.source)));
         }

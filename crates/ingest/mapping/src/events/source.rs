@@ -1,6 +1,6 @@
 //! Derives a source from one table: its rows, time, order number and status.
 
-use std::slice::from_ref;
+use std::collections::BTreeSet;
 
 use tagma_core::{
     Message,
@@ -14,7 +14,9 @@ use tagma_core::{
 
 use super::{
     amounts::money_columns,
+    cents::divide_cents,
     host::{Host, VALUES_MAX, ValueCounts},
+    lines::has_only_unnamed_numbers,
     prepaid::spends_own_top_ups,
     questions::{Questionnaire, invalid, none_option, plain_option},
     sample::{Sample, Spread},
@@ -24,6 +26,9 @@ use super::{
 
 /// In fewer rows, every order can have the same status by chance.
 const SINGLE_STATUS_ROWS_MIN: u64 = 20;
+
+/// A column with more values is no status, unless its name or the user says so.
+const STATUS_VALUES_MAX: usize = 10;
 
 /// A source, with the evidence for its properties and links.
 pub(super) struct DerivedSource {
@@ -55,9 +60,12 @@ pub(super) struct SourceDraft<'a, 'q> {
     pub(super) line_properties: Vec<Name>,
     /// Whether the first of `conditions` selects events of a log.
     pub(super) selects_event: bool,
-    /// In a log with refund events: the condition for the purchases without those.
+    /// If some rows are refunds: the condition for the purchases without those.
     pub(super) without_refunds: Option<String>,
+    /// The amount of one row of a return, if its rows repeat a negative total.
+    pub(super) line_of_return: Option<Scalar>,
     pub(super) status: Option<&'a Name>,
+    pub(super) is_in_cents: bool,
     /// The columns that have a role, and so are not properties.
     pub(super) used: Vec<&'a Name>,
     questionnaire: &'a mut Questionnaire<'q>,
@@ -84,7 +92,9 @@ pub(super) async fn derive(
         line_properties: Vec::new(),
         selects_event: false,
         without_refunds: None,
+        line_of_return: None,
         status: None,
+        is_in_cents: false,
         used: Vec::new(),
         questionnaire,
     };
@@ -143,6 +153,19 @@ pub(super) fn texts(values: &ValueCounts) -> impl Iterator<Item = &str> {
     values.iter().filter_map(|(value, _)| value.as_deref())
 }
 
+/// A column as the status, with the classes that its `values` suggest.
+fn statuses(name: &Name, values: &BTreeSet<&str>, is_refund_table: bool) -> Statuses {
+    let classes = values.iter().filter_map(|&value| {
+        let class = suggested_class(value, is_refund_table)?;
+        Some((Some(value.to_owned()), class))
+    });
+    Statuses {
+        value: column(name),
+        classes: classes.collect(),
+        inferred: BTreeSet::new(),
+    }
+}
+
 pub(super) fn is_one_of(column: &Name, values: &[&str]) -> String {
     let list = Vec::from_iter(values.iter().copied().map(string_literal));
     match list.as_slice() {
@@ -172,6 +195,24 @@ impl<'a> SourceDraft<'a, '_> {
         let table = &self.table.name;
         self.questionnaire
             .decide(table, topic, text, options, is_doubtful)
+    }
+
+    /// The user's answer to a question about the table.
+    pub(super) fn answer(&self, topic: &str) -> Option<&str> {
+        let key = format!("{}.{topic}", self.table.name);
+        self.questionnaire.answers.get(&key).map(String::as_str)
+    }
+
+    /// Forbids assuming the answer to a question, if it is open.
+    pub(super) fn require(&mut self, topic: &str) {
+        self.questionnaire.require(&self.table.name, topic);
+    }
+
+    /// Whether the sales are in a number that no name identifies. The names of the other columns
+    /// then say nothing either, so every part of the source is a question.
+    pub(super) fn has_unnamed_money(&self) -> bool {
+        let tables = || [self.table].into_iter().chain(self.child);
+        tables().any(has_only_unnamed_numbers) && tables().all(|one| money_columns(one).is_empty())
     }
 
     /// Finds the column that tells purchases from the other rows of a log.
@@ -267,44 +308,6 @@ impl<'a> SourceDraft<'a, '_> {
         Ok(time)
     }
 
-    fn choose_order(&mut self, time: &Name) -> Result<()> {
-        if self.child.is_some_and(|child| child.parent_key().is_some()) {
-            self.source.occurrence.clone_from(&self.table.key);
-            return Ok(());
-        }
-        if let Some(link) = self.table.parent_key() {
-            self.source.occurrence = link.to_vec();
-            return Ok(());
-        }
-        let (mut keys, is_doubtful) = self.likely_keys(time);
-        keys.push(Vec::new());
-        let question = format!("{}.order", self.table.name);
-        let answer = self.questionnaire.answers.get(&question);
-        for other in data_columns(self.table).filter(|one| is_code(one.column_type)) {
-            let name = &other.name;
-            let key = vec![name.clone()];
-            let is_offered = answer.is_some_and(|answer| answer == name.as_str())
-                || self.resembles_order_number(name);
-            if is_offered && !keys.contains(&key) && !words::PERSONAL.fits(self.table, name) {
-                keys.push(key);
-            }
-        }
-        let options = keys.iter().map(|key| {
-            if key.is_empty() {
-                return none_option();
-            }
-            plain_option(&Vec::from_iter(key.iter().map(Name::as_str)).join(", "))
-        });
-        let text = message!("proposal_order", "What identifies an order?");
-        let chosen = self.decide("order", text, options.collect(), is_doubtful)?;
-        self.source.occurrence = keys.swap_remove(chosen);
-        self.sample.orders = self.sample.groups(&self.source.occurrence);
-        if self.source.occurrence.is_empty() {
-            self.child = None;
-        }
-        Ok(())
-    }
-
     /// Whether a column is named like money, a product or another part of a sale.
     pub(super) fn has_role(&self, name: &Name) -> bool {
         let other_roles = [
@@ -319,67 +322,6 @@ impl<'a> SourceDraft<'a, '_> {
         ];
         money_columns(self.table).contains(&name)
             || other_roles.iter().any(|role| role.fits(self.table, name))
-    }
-
-    /// Whether a column is named like an order number, or has no other role and values that few
-    /// people share.
-    fn resembles_order_number(&self, name: &Name) -> bool {
-        let values = self.sample.distinct(name, &self.sample.rows).len();
-        let is_shared = 2 * values < self.sample.groups(from_ref(name)).len();
-        order_columns(self.table).contains(&name) || !(self.has_role(name) || is_shared)
-    }
-
-    /// The table's key, unless a load computes it.
-    fn own_key(&self) -> &'a [Name] {
-        if self.table.has_computed_key() {
-            &[]
-        } else {
-            &self.table.key
-        }
-    }
-
-    /// Whether enough rows have a value. WooCommerce writes 0 for none, and has the number of a
-    /// transaction only for some orders, which their key identifies better.
-    fn can_number_orders(&self, name: &Name) -> bool {
-        let sample = &self.sample;
-        let rows = sample.rows.len();
-        let filled = sample.filled(name, &sample.rows) - sample.rows_with(name, "0").len();
-        let is_optional = matches!(self.own_key(), [only] if only != name)
-            && filled < rows
-            && sample.distinct(name, &sample.rows).len() == filled
-            && !self.is_refund_table;
-        2 * filled >= rows && !is_optional
-    }
-
-    /// The keys that may identify an order, and whether the first is only a guess.
-    fn likely_keys(&self, time: &Name) -> (Vec<Vec<Name>>, bool) {
-        let sample = &self.sample;
-        let mut numbers = order_columns(self.table).into_iter();
-        if let Some(number) = numbers.find(|name| self.can_number_orders(name)) {
-            let mut keys = vec![vec![number.clone()]];
-            // A till starts its numbers again, so different people get the same one.
-            let orders = sample.groups(from_ref(number)).len();
-            let is_reused = 20 * sample.distinct(number, &sample.rows).len() < 19 * orders;
-            if is_reused && !self.is_refund_table {
-                keys.insert(0, vec![number.clone(), time.clone()]);
-            }
-            return (keys, is_reused);
-        }
-        let is_shared = |name: &Name| {
-            let groups = sample.groups(from_ref(name));
-            groups.iter().any(|rows| rows.len() > 1)
-        };
-        let has_products = [words::ITEM, words::PRODUCT_KEY]
-            .iter()
-            .any(|role| !role.columns(self.table, is_code).is_empty());
-        let has_lines = has_products && is_shared(time);
-        match self.own_key() {
-            _ if self.is_refund_table => (Vec::new(), true),
-            [only] => (vec![vec![only.clone()]], has_lines),
-            [first, ..] => (vec![vec![first.clone()]], true),
-            [] if has_lines => (vec![vec![time.clone()]], true),
-            [] => (Vec::new(), false),
-        }
     }
 
     /// The class that the wording of a row's status suggests.
@@ -404,19 +346,38 @@ impl<'a> SourceDraft<'a, '_> {
         let table = self.table;
         let mut names = words::STATUS.columns(table, is_code);
         names.extend(words::POSSIBLE_STATUS.columns(table, is_text));
+        let is_unnamed = self.has_unnamed_money();
+        let answer = self.answer("status");
+        let mut others = Vec::new();
+        for name in data_columns(table)
+            .filter(|one| is_code(one.column_type))
+            .map(|one| &one.name)
+        {
+            let values = self.sample.distinct(name, &self.sample.rows);
+            let known = values
+                .iter()
+                .filter(|one| suggested_class(one, false).is_some());
+            let is_few = (2..=STATUS_VALUES_MAX).contains(&values.len());
+            if names.contains(&name) || self.used.contains(&name) {
+                continue;
+            } else if is_few
+                && 2 * known.count() > values.len()
+                && !self.void_rows(name).is_empty()
+                && self.void_rows(name).len() < self.sample.rows.len()
+                && !self.has_role(name)
+            {
+                names.push(name);
+            } else if answer == Some(name.as_str())
+                || (is_unnamed && is_few && !self.is_set_flag(name))
+            {
+                others.push(name);
+            }
+        }
         let mut found: Vec<(&Name, Statuses)> = Vec::new();
         let mut single = None;
         for name in names {
             let values = self.host.values(&table.name, name).await?;
-            let classes = texts(&values).filter_map(|value| {
-                let class = suggested_class(value, self.is_refund_table)?;
-                Some((Some(value.to_owned()), class))
-            });
-            let status = Statuses {
-                value: column(name),
-                classes: classes.collect(),
-                inferred: Default::default(),
-            };
+            let status = statuses(name, &texts(&values).collect(), self.is_refund_table);
             let is_status = words::STATUS.fits(table, name) || !status.classes.is_empty();
             let rows = &self.sample.rows;
             let is_filled = rows.is_empty() || self.sample.filled(name, rows) > 0;
@@ -440,11 +401,30 @@ impl<'a> SourceDraft<'a, '_> {
             status.classes.is_empty()
                 || void.any(|row| self.class(first, row) == Some(StatusClass::Counted))
         });
-        let mut options = Vec::from_iter(found.iter().map(|(name, _)| plain_option(name.as_str())));
-        options.push(none_option());
+        let is_required = is_unnamed && found.is_empty();
+        let mut choices = Vec::from_iter(found.into_iter().map(Some).chain([None]));
+        choices.extend(others.into_iter().map(|name| {
+            Some((
+                name,
+                statuses(name, &self.sample.distinct(name, &self.sample.rows), false),
+            ))
+        }));
+        let options = choices.iter().map(|choice| {
+            choice
+                .as_ref()
+                .map_or_else(none_option, |(name, _)| plain_option(name.as_str()))
+        });
         let text = message!("proposal_status", "Which column says whether a row counts?");
-        let chosen = self.decide("status", text, options, is_doubtful)?;
-        (self.status, self.source.status) = found.into_iter().nth(chosen).unzip();
+        let chosen = self.decide(
+            "status",
+            text,
+            options.collect(),
+            is_doubtful || is_required,
+        )?;
+        if is_required {
+            self.require("status");
+        }
+        (self.status, self.source.status) = choices.swap_remove(chosen).unzip();
         self.used.extend(self.status);
         Ok(())
     }
@@ -553,6 +533,10 @@ impl<'a> SourceDraft<'a, '_> {
             self.source.filter = Some(expression(&self.conditions.join(" AND "))?);
         }
         self.link_returns()?;
+        if self.is_in_cents {
+            let tables = Vec::from_iter([self.table].into_iter().chain(self.child));
+            divide_cents(&mut self.source, &tables)?;
+        }
         let mut properties = Vec::from_iter(data_columns(self.table).map(|one| one.name.clone()));
         properties
             .retain(|name| !(self.used.contains(&name) || self.source.occurrence.contains(name)));

@@ -4,9 +4,11 @@ use tagma_core::{
     business_event::{EventSource, Refunds, SourceLines, column},
     error::ServiceResult as Result,
     schema::Name,
+    sql_text::quoted,
 };
 
 use super::{
+    formula::{Formula, TOLERANCE},
     sample::Spread,
     source::{SourceDraft, expression, time_columns},
     words::{self, is_code},
@@ -15,7 +17,7 @@ use super::{
 /// Different products have the same amount by chance in fewer orders than this.
 const MIXED_ORDERS_MIN: usize = 5;
 
-impl SourceDraft<'_, '_> {
+impl<'a> SourceDraft<'a, '_> {
     /// Whether each line repeats the total of its order. Without an order number, identical lines
     /// are separate sales, so only orders of different products are evidence.
     pub(super) fn is_repeated_total(&self, name: &Name) -> bool {
@@ -52,6 +54,37 @@ impl SourceDraft<'_, '_> {
     /// Whether only `total` or `lines` can give the right amount.
     pub(super) fn needs_order_keys(&self) -> bool {
         self.child.is_some() || (self.total.is_some() && self.total_line.is_none())
+    }
+
+    /// The column of an order's total, if the orders in which it is negative can be read as refunds.
+    /// Lines that repeat it need an amount that adds up to it. Otherwise it only reduces sales.
+    pub(super) fn negative_total(&mut self, total: &Formula<'a>) -> Result<Option<&'a Name>> {
+        let sample = &self.sample;
+        let Some(name) = total
+            .column()
+            .filter(|name| sample.any(&|row| sample.number(name, row) < 0.0))
+        else {
+            return Ok(None);
+        };
+        if self.child.is_none() {
+            let returns = sample
+                .orders
+                .iter()
+                .filter(|rows| sample.number(name, rows[0]) < 0.0);
+            let adds_up = |line: &Formula<'_>| {
+                returns.clone().all(|rows| {
+                    let sum: f64 = rows.iter().map(|row| line.value(sample, *row)).sum();
+                    (sum - sample.number(name, rows[0])).abs() < TOLERANCE
+                })
+            };
+            let mut all = Formula::all(self.table).into_iter();
+            let Some(line) = all.find(|line| !line.factors.contains(&name) && adds_up(line)) else {
+                return Ok(None);
+            };
+            self.line_of_return = Some(expression(&line.sql())?);
+        }
+        self.without_refunds = Some(format!("coalesce({}, 0) >= 0", quoted(name)));
+        Ok(Some(name))
     }
 
     /// Whether the source gets `total` or `lines`. Otherwise a filter selects the line that has
@@ -94,7 +127,7 @@ impl SourceDraft<'_, '_> {
             filter: Some(condition),
             time: self.source.time.clone(),
             occurrence: self.source.occurrence.clone(),
-            amount: self.source.total.clone(),
+            amount: self.line_of_return.take().or(self.source.total.clone()),
             ..EventSource::new(self.table.name.clone())
         };
         let has_amount = refunds.amount.is_some();

@@ -92,10 +92,12 @@ pub(crate) const ORDER_TOTAL: Role = Role(
     NOT_PAID,
 );
 pub(crate) const DISCOUNT: Role = Role(
-    "优惠金额 折扣金额 discount",
-    "code id type after before price",
+    "优惠金额 折扣金额 discount 优惠 折扣",
+    "code id type after before price 后 前 价",
 );
 pub(crate) const PERCENT: Role = Role("percent percentage pct", "");
+/// What makes a discount an amount, and no rate.
+pub(crate) const MONEY: Role = Role("金额 amount amt total cents", "");
 pub(crate) const CENTS: Role = Role("cents fen", "");
 pub(crate) const PRICE: Role = Role("成交价 单价 售价 价格 price item_cost unit_price", NOT_PAID);
 /// A price before discounts, which matters only where there is no other.
@@ -152,6 +154,13 @@ pub(crate) const OUTLET: Role = Role(
     "store shop branch channel cashier 门店 店铺 渠道 收银员",
     "",
 );
+
+/// The roles that a numeric column can have.
+#[rustfmt::skip]
+pub(crate) const NUMBERS: [Role; 14] = [
+    PAID, AMOUNT, PRICE, LIST_PRICE, DISCOUNT, REFUND, QUANTITY, STATUS, LINE_NUMBER, ORDER_NUMBER,
+    PRODUCT_KEY, OUTLET, PERSONAL, Role(NOT_PAID, ""),
+];
 
 // Statuses and event names match only as a whole: `unpaid` and `not paid` are not `paid`.
 pub(crate) const COUNTED: &str = "paid completed complete processing shipped delivered fulfilled \
@@ -295,6 +304,11 @@ impl Role {
         ranked.sort_by_key(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, one)| &one.name).collect()
     }
+}
+
+/// Whether a numeric column's name says what it is: money, a count, a code or a measure.
+pub(crate) fn names_a_number(table: &TableSchema, column: &Name) -> bool {
+    NUMBERS.iter().any(|role| role.fits(table, column))
 }
 
 /// The stored columns, except identifiers and Tagma's own.

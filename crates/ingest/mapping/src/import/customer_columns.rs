@@ -2,19 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{error::ServiceResult as Result, message, schema::ColumnType};
+use tagma_core::{
+    error::ServiceResult as Result,
+    message,
+    schema::{ColumnType, proposal::is_email_address},
+};
 
 use super::{
     columns::FULL_NAME,
     names::PERSON,
     orders,
-    people::RECIPIENT,
+    people::{RECIPIENT, has_phones},
     roles::{Decision, SourceRole},
     source::{Field, Source, is_placeholder},
 };
 use crate::events::questions::{Questionnaire, none_option, plain_option};
 
 const TOPIC: &str = "customer";
+const BILLING: &str = "*billing";
 /// Two columns of text have fewer common values by chance.
 const COMMON_VALUES_MIN: usize = 5;
 
@@ -50,6 +55,7 @@ pub(super) fn choose_customer_columns(
     let list = customers
         .map(|one| &sources[one])
         .filter(|one| one.existing.is_none());
+    let has_named_orders = sources.iter().any(|one| orders::has_orders(one, sources));
     let mut chosen = ChosenColumns::new();
     for (position, (source, decision)) in sources.iter().zip(decisions).enumerate() {
         if source.existing.is_some() || !decision.may_be(SourceRole::Activity) {
@@ -75,9 +81,12 @@ pub(super) fn choose_customer_columns(
         let by_values = codes.iter().copied().filter(|_| is_missing).find(|field| {
             let phrase = &source.fields[*field].phrase;
             let theirs = listed(*field).zip(list).map(|(at, list)| &list.fields[at]);
-            phrase.has(PERSON)
-                && !phrase.has(RECIPIENT)
-                && theirs.is_some_and(|theirs| !theirs.phrase.has(FULL_NAME))
+            let own = &source.fields[*field];
+            let is_listed = theirs.is_some_and(|theirs| !theirs.phrase.has(FULL_NAME));
+            // Who is billed has bought, if no other column says so.
+            let is_billed =
+                phrase.has(BILLING) && (has_phones(own) || own.mostly(is_email_address));
+            ((phrase.has(PERSON) && is_listed) || is_billed) && !phrase.has(RECIPIENT)
         });
         let assumed = named.or(by_values);
         let mut choices = Vec::from_iter(codes.into_iter().map(Some).chain([None]));
@@ -93,7 +102,11 @@ pub(super) fn choose_customer_columns(
             "Which column of `{table}` has the customer's number or account?",
             table
         );
-        let loses_sales = is_missing && assumed.is_none() && orders::has_orders(source, sources);
+        // Where no names show the orders, any dated numbers may be the sales.
+        let may_have_sales = orders::has_orders(source, sources)
+            || (orders::is_refunds(source) && has_named_orders)
+            || (!has_named_orders && orders::may_have_orders(source));
+        let loses_sales = is_missing && assumed.is_none() && may_have_sales;
         let is_doubtful = loses_sales || by_values.is_some();
         let choice = choices[asked.decide(table, TOPIC, text, options.collect(), is_doubtful)?];
         // A database also has the orders that its shop places with suppliers.

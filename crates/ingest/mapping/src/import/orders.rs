@@ -56,7 +56,7 @@ pub(super) fn name_rank(source: &Source<'_>) -> usize {
     }
 }
 
-fn is_refunds(source: &Source<'_>) -> bool {
+pub(super) fn is_refunds(source: &Source<'_>) -> bool {
     let names = [source.noun.snake.as_str()];
     words::REFUND_TABLE.rank(&names).is_some()
 }
@@ -92,6 +92,14 @@ pub(super) fn has_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
         && !belongs_to_orders(source, sources)
 }
 
+/// Whether it has dated numbers without a known name, and no name rules out sales.
+pub(super) fn may_have_orders(source: &Source<'_>) -> bool {
+    source.has_unnamed_numbers()
+        && !source.activity_dates().is_empty()
+        && !source.noun.has(NOT_ORDERS)
+        && source.content.is_none()
+}
+
 /// A table that the import loads, with its source.
 pub(super) struct LoadedTable<'s> {
     pub(super) source: &'s Source<'s>,
@@ -105,7 +113,9 @@ impl LoadedTable<'_> {
             let parent = child.table.parent.as_ref();
             parent.is_some_and(|parent| parent.table == self.table.name)
                 && !child.source.noun.has(NOT_ORDERS)
-                && (child.source.has_amount() || !child.table.lookups.is_empty())
+                && (child.source.has_amount()
+                    || child.source.has_unnamed_numbers()
+                    || !child.table.lookups.is_empty())
         });
         children.min_by_key(|child| {
             let source = child.source;
@@ -142,7 +152,10 @@ impl LoadedTable<'_> {
         }
         let lines = self.lines(tables);
         let has_amount = source.has_amount() || lines.is_some_and(|one| one.source.has_amount());
-        let is_likely = self.table.time.is_some() && (has_amount || has_order_name(source));
+        let is_likely = self.table.time.is_some()
+            && (has_amount
+                || has_order_name(source)
+                || (may_have_orders(source) && !self.table.exists));
         is_likely.then(|| (!has_amount, source.content.is_some(), name_rank(source)))
     }
 }
@@ -173,7 +186,13 @@ pub(super) fn purchase_tables(
     let mut options = Vec::from_iter(names.map(plain_option));
     options.push(none_option());
     let text = message!("import_ask_purchase", "Which table has the purchases?");
-    let chosen = asked.decide(&first.table.name, PURCHASE_TOPIC, text, options, is_tie)?;
+    // Measurements are dated numbers too.
+    let is_guess = best.0 && !has_order_name(first.source);
+    let table = &first.table.name;
+    let chosen = asked.decide(table, PURCHASE_TOPIC, text, options, is_tie || is_guess)?;
+    if is_guess {
+        asked.require(table, PURCHASE_TOPIC);
+    }
     let Some((_, orders)) = ranked.get(chosen) else {
         return Ok(Vec::new());
     };

@@ -76,9 +76,12 @@ pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Res
     classify(&mut proposal.event, &statuses)?;
     let sources = proposal.event.sources.iter();
     let amounts = sources.filter_map(|one| Some((one.table.clone(), host.line_amount(one)?)));
+    let mut unclassified = unclassified_statuses(model, samples, &proposal.event);
+    // Which rows need a status depends on the answers.
+    unclassified.retain(|_| proposal.questions.iter().all(|one| !one.is_required));
     Ok(PurchaseHints {
         line_amounts: amounts.collect(),
-        unclassified: unclassified_statuses(model, samples, &proposal.event),
+        unclassified,
         answers: request.answers,
         statuses,
         yaml: proposal.event.to_document().to_yaml(),
@@ -283,8 +286,11 @@ impl SampleHost<'_> {
                 explained.map(String::from)
             }
             "cents" => {
-                let table = source.lines_table()?;
-                let read = source.lines.as_ref()?.amount.as_ref()?.columns();
+                let own = source.amount.as_ref().or(source.total.as_ref());
+                let table = own.map(|_| &source.table).or(source.lines_table())?;
+                let read = own
+                    .or_else(|| source.lines.as_ref()?.amount.as_ref())?
+                    .columns();
                 let mut columns = read.iter().filter_map(|one| self.column(table, &one.name));
                 columns.any(is_in_cents).then(|| "yes".to_owned())
             }

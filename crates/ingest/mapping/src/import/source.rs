@@ -196,6 +196,8 @@ pub(super) fn sources<'a>(request: &ImportRequest<'a>) -> Vec<Source<'a>> {
             None => groups.push(vec![position]),
         }
     }
+    // A file with only a header must not take the name of a table that has rows.
+    groups.sort_by_key(|group| group.iter().all(|one| samples[*one].row_count == 0));
     let mut taken = Vec::from_iter(request.tables.iter().map(|table| table.name.clone()));
     let mut sources = Vec::new();
     for group in groups {
@@ -362,6 +364,18 @@ impl<'a> Source<'a> {
             let field = &self.fields[*date];
             field.is_full && field.phrase.has(UPDATE_DATE)
         })
+    }
+
+    /// Whether it has numbers besides its key, and the name of none says what it is.
+    pub(super) fn has_unnamed_numbers(&self) -> bool {
+        let mut numbers = self.fields_where(|one| words::is_number(one.column_type));
+        numbers.retain(|one| !self.key.contains(one));
+        let is_named = |one: &usize| {
+            words::NUMBERS
+                .iter()
+                .any(|role| self.fields[*one].rank(role).is_some())
+        };
+        !numbers.is_empty() && !numbers.iter().any(is_named)
     }
 
     /// Whether a column holds money.

@@ -1,0 +1,286 @@
+//! [`Formula`]: an amount from the columns of a row, and the equations that a sample proves.
+
+use tagma_core::{
+    Message,
+    schema::{ColumnType, Name, TableSchema},
+    sql_text::quoted,
+};
+
+use super::{
+    questions::{none_option, plain_option},
+    sample::{Sample, Spread},
+    words::{self, data_columns, is_number},
+};
+
+/// Amounts that differ by less are equal.
+pub(super) const TOLERANCE: f64 = 0.005;
+/// The number of numeric columns that are combined. It bounds the search.
+const TERMS_MAX: usize = 12;
+
+/// How a discount is written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Deduction {
+    Amount,
+    Share,
+    Percent,
+    /// The share that is paid, as in 八五折.
+    Factor,
+}
+
+impl Deduction {
+    const ALL: [Self; 4] = [Self::Amount, Self::Share, Self::Percent, Self::Factor];
+
+    /// What follows the product in a formula. `{}` stands for the column.
+    fn pattern(self) -> &'static str {
+        match self {
+            Self::Amount => "- {}",
+            Self::Share => "* (1 - {})",
+            Self::Percent => "* (1 - {} * 0.01)",
+            Self::Factor => "* {}",
+        }
+    }
+}
+
+/// The product of some columns, less a discount. Without factors, it is no amount.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Formula<'a> {
+    pub(super) factors: Vec<&'a Name>,
+    discount: Option<(&'a Name, Deduction)>,
+}
+
+/// The amounts that remain of one after its discount, the most likely first.
+pub(super) struct NetAmounts<'a> {
+    pub(super) formulas: Vec<Formula<'a>>,
+    /// Whether the values or the names decide for the first.
+    pub(super) is_clear: bool,
+}
+
+impl<'a> Formula<'a> {
+    pub(super) fn of(factors: &[&'a Name]) -> Self {
+        Self {
+            factors: factors.to_vec(),
+            discount: None,
+        }
+    }
+
+    /// Every formula over the numbers of a table, the simplest first.
+    pub(super) fn all(table: &'a TableSchema) -> Vec<Self> {
+        let mut terms = numbers(table);
+        terms.truncate(TERMS_MAX);
+        let mut all = Vec::from_iter(terms.iter().map(|one| Self::of(&[one])));
+        for first in &terms {
+            let others = terms.iter().filter(|other| *other != first);
+            all.extend(others.map(|second| Self::of(&[first, second])));
+        }
+        for gross in all.clone() {
+            for discount in terms.iter().filter(|one| !gross.factors.contains(one)) {
+                all.extend(Deduction::ALL.map(|how| gross.less(discount, how)));
+            }
+        }
+        all
+    }
+
+    fn less(&self, discount: &'a Name, how: Deduction) -> Self {
+        Self {
+            factors: self.factors.clone(),
+            discount: Some((discount, how)),
+        }
+    }
+
+    /// The column, if it is nothing else.
+    pub(super) fn column(&self) -> Option<&'a Name> {
+        let is_plain = self.factors.len() == 1 && self.discount.is_none();
+        is_plain.then(|| self.factors[0])
+    }
+
+    fn reads(&self, name: &Name) -> bool {
+        self.factors.contains(&name) || self.discount.is_some_and(|(own, _)| own == name)
+    }
+
+    /// As the user answers it.
+    pub(super) fn text(&self) -> String {
+        let product = Vec::from_iter(self.factors.iter().map(|name| name.as_str())).join(" * ");
+        match self.discount {
+            Some((name, how)) => {
+                format!("{product} {}", how.pattern().replace("{}", name.as_str()))
+            }
+            None => product,
+        }
+    }
+
+    pub(super) fn sql(&self) -> String {
+        let product = Vec::from_iter(self.factors.iter().copied().map(quoted)).join(" * ");
+        let Some((name, how)) = self.discount else {
+            return product;
+        };
+        let neutral = u8::from(how == Deduction::Factor);
+        let discount = format!("coalesce({}, {neutral})", quoted(name));
+        format!("{product} {}", how.pattern().replace("{}", &discount))
+    }
+
+    pub(super) fn option(&self) -> (String, Message) {
+        if self.factors.is_empty() {
+            return none_option();
+        }
+        plain_option(&self.text())
+    }
+
+    pub(super) fn value(&self, sample: &Sample, row: usize) -> f64 {
+        let gross: f64 = self
+            .factors
+            .iter()
+            .map(|name| sample.number(name, row))
+            .product();
+        let discount = self
+            .discount
+            .filter(|(name, _)| sample.text(name, row).is_some());
+        let Some((name, how)) = discount else {
+            return gross;
+        };
+        let discount = sample.number(name, row);
+        match how {
+            Deduction::Amount => gross - discount,
+            Deduction::Share => gross * (1.0 - discount),
+            Deduction::Percent => gross * (1.0 - discount * 0.01),
+            Deduction::Factor => gross * discount,
+        }
+    }
+
+    /// Whether a column has its value in every sale, apart from the rounding of a share.
+    pub(super) fn equals(&self, table: &TableSchema, sample: &Sample, result: &Name) -> bool {
+        let is_share = self
+            .discount
+            .is_some_and(|(_, how)| how != Deduction::Amount);
+        let rounding = match table.column(result.as_str()).map(|one| one.column_type) {
+            Some(ColumnType::Int) if is_share => 1.0,
+            _ if is_share => 0.01,
+            _ => 0.0,
+        };
+        let is_sale = |row| sample.number(result, row) > 0.0;
+        let difference = |row| (self.value(sample, row) - sample.number(result, row)).abs();
+        !self.reads(result)
+            && !sample.any(&|row| is_sale(row) && difference(row) > rounding + TOLERANCE)
+            && sample.any(&is_sale)
+    }
+
+    /// The ways to deduct a column that its values allow, the most likely first.
+    fn discounted(&self, table: &TableSchema, sample: &Sample, name: &'a Name) -> Vec<Self> {
+        let is_within = |max| !sample.any(&|row| !(0.0..=max).contains(&sample.number(name, row)));
+        let has_zero =
+            sample.any(&|row| sample.text(name, row).is_some() && sample.number(name, row) == 0.0);
+        let is_whole = !sample.any(&|row| sample.number(name, row).fract() != 0.0);
+        let mut ways = Vec::new();
+        if is_within(1.0) {
+            let pays_in_full = sample.any(&|row| sample.number(name, row) == 1.0);
+            let is_factor = pays_in_full && !has_zero;
+            ways.push(if is_factor {
+                Deduction::Factor
+            } else {
+                Deduction::Share
+            });
+        } else if words::PERCENT.fits(table, name) {
+            ways.push(Deduction::Percent);
+        } else {
+            ways.push(Deduction::Amount);
+            let may_be_percent = is_whole && is_within(100.0) && !words::MONEY.fits(table, name);
+            ways.extend(may_be_percent.then_some(Deduction::Percent));
+        }
+        Vec::from_iter(ways.into_iter().map(|how| self.less(name, how)))
+    }
+
+    /// The simplest calculation that gives this column in every sale.
+    pub(super) fn equation(&self, table: &'a TableSchema, sample: &Sample) -> Option<Self> {
+        let result = self.column()?;
+        let mut all = Self::all(table).into_iter();
+        all.find(|one| one.column().is_none() && one.equals(table, sample, result))
+    }
+
+    /// Whether a column is a part of this amount, or of the calculation that gives it.
+    pub(super) fn depends_on(&self, table: &'a TableSchema, sample: &Sample, name: &Name) -> bool {
+        self.reads(name)
+            || self
+                .equation(table, sample)
+                .is_some_and(|one| one.reads(name))
+    }
+
+    /// This amount, followed by what remains of it after each possible deduction.
+    pub(super) fn with_deductions(&self, table: &'a TableSchema, sample: &Sample) -> Vec<Self> {
+        let deductions = self.possible_deductions(table, sample).into_iter();
+        let net = deductions.flat_map(|name| self.discounted(table, sample, name));
+        [self.clone()].into_iter().chain(net).collect()
+    }
+
+    /// What was paid of this amount, if a column may be a discount that it still includes.
+    pub(super) fn net(&self, table: &'a TableSchema, sample: &Sample) -> NetAmounts<'a> {
+        let clear = |formula| NetAmounts {
+            formulas: vec![formula],
+            is_clear: true,
+        };
+        let equation = self.equation(table, sample);
+        let equation = equation.as_ref();
+        let named = words::DISCOUNT.columns(table, is_number);
+        let mut candidates = named
+            .iter()
+            .copied()
+            .chain(self.possible_deductions(table, sample));
+        let discount = candidates.find(|name| {
+            sample.any(&|row| sample.number(name, row) != 0.0)
+                && !equation.unwrap_or(self).reads(name)
+        });
+        let Some(discount) = discount else {
+            return clear(self.clone());
+        };
+        let ways = Deduction::ALL.map(|how| self.less(discount, how));
+        let is_net = |result: &&Name| ways.iter().any(|way| way.equals(table, sample, result));
+        let is_named = named.contains(&discount);
+        if let Some(net) = numbers(table).into_iter().find(is_net).filter(|_| is_named) {
+            return clear(Self::of(&[net]));
+        }
+        let is_gross = self.factors.len() > 1 || equation.is_some_and(|one| one.discount.is_none());
+        let roles = [words::PAID, words::ORDER_TOTAL];
+        if !is_gross && roles.iter().any(|role| role.fits(table, self.factors[0])) {
+            return clear(self.clone());
+        }
+        let mut formulas = self.discounted(table, sample, discount);
+        let is_deducted = is_gross && is_named && sample.spread(discount) == Spread::PerLine;
+        let is_clear = is_deducted && formulas.len() == 1;
+        formulas.insert(if is_deducted { formulas.len() } else { 0 }, self.clone());
+        NetAmounts { formulas, is_clear }
+    }
+
+    /// The numbers without a known name that behave like a discount or a refund of this amount:
+    /// they are shares, or many rows lack them and none exceeds the amount.
+    pub(super) fn possible_deductions(
+        &self,
+        table: &'a TableSchema,
+        sample: &Sample,
+    ) -> Vec<&'a Name> {
+        let mut found = unnamed_numbers(table);
+        found.retain(|name| {
+            let number = |row| sample.number(name, row).abs();
+            let zeros = sample.rows.iter().filter(|row| number(**row) == 0.0);
+            let is_sparse = 4 * zeros.count() >= sample.rows.len();
+            !self.reads(name)
+                && sample.any(&|row| ![0.0, 1.0].contains(&number(row)))
+                && (is_sparse || !sample.any(&|row| number(row) > 1.0))
+                && !sample.any(&|row| number(row) > self.value(sample, row).abs().max(1.0))
+        });
+        found
+    }
+}
+
+/// The numeric columns of a table.
+pub(super) fn numbers(table: &TableSchema) -> Vec<&Name> {
+    let numeric = data_columns(table).filter(|one| is_number(one.column_type));
+    numeric.map(|one| &one.name).collect()
+}
+
+/// The numeric columns that are no key, and whose names say nothing.
+pub(super) fn unnamed_numbers(table: &TableSchema) -> Vec<&Name> {
+    let links = table.parent_key().unwrap_or_default();
+    let mut found = numbers(table);
+    found.retain(|name| {
+        !table.key.contains(name) && !links.contains(name) && !words::names_a_number(table, name)
+    });
+    found
+}
