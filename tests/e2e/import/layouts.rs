@@ -6,7 +6,10 @@ use anyhow::Result;
 use serde_json::json;
 use tagma_tests::harness::Server;
 
-use super::{Totals, check_later_purchase, check_purchase, export, import, rows, table_count};
+use super::{
+    Totals, check_later_purchase, check_purchase, export, import, import_answering, rows,
+    table_count,
+};
 
 fn csv(header: &str, numbers: Range<u64>, row: impl Fn(u64) -> String) -> String {
     String::from_iter(
@@ -39,13 +42,7 @@ fn orders_without_a_known_buyer_stop_the_import_until_a_column_is_named() -> Res
         )
     };
     let first = orders("first", 0..20)?;
-    let answer = "orders.customer=handle";
-    let stopped = server.client().refused(&["import", &first, "--yes"])?;
-    assert!(stopped.message.contains(answer), "{stopped:?}");
-    assert_eq!(table_count(&server)?, 0);
-    let report = server
-        .client()
-        .ask(&["import", &first, "--yes", "--answer", answer])?;
+    let report = import_answering(&server, &first, &["orders.customer=handle"])?;
     check_purchase(&report, &totals(20, 4))?;
     check_later_purchase(
         &server,
@@ -118,13 +115,8 @@ fn flags_decide_which_orders_count_also_once_they_are_first_set() -> Result<()> 
         });
         export(&server, name, &[("orders.csv", &text)])
     };
-    let report = import(&server, &orders("first", 100..120)?)?;
+    let report = import_answering(&server, &orders("first", 100..120)?, &["orders.flag_c8="])?;
     check_purchase(&report, &totals(18, 3))?;
-    let mut questions = report["purchase"]["questions"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    assert!(questions.any(|one| one["key"] == "orders.flag_c8" && one["open"] == true));
     check_later_purchase(
         &server,
         &import(&server, &orders("second", 120..130)?)?,
@@ -265,4 +257,58 @@ fn the_corrected_rows_of_a_till_complete_their_receipts() -> Result<()> {
     let whole = import(&server, &till_export(&server, "whole", "", &good)?)?;
     assert_eq!(stored()?, json!([{"n": 240}]));
     check_later_purchase(&server, &whole, &totals(80, 3))
+}
+
+/// Imports 30 orders of 6 buyers, each with two `lines` that come to 10.00.
+fn check_layout(header: &str, lines: [&str; 2], answers: &[&str]) -> Result<()> {
+    let server = Server::start()?;
+    let text = csv(header, 0..60, |n| {
+        let order = n / 2;
+        format!(
+            "K{order},B{},2026-05-{:02},{}",
+            order % 6,
+            1 + order,
+            lines[n as usize % 2]
+        )
+    });
+    let files = export(&server, "shop", &[("export.csv", &text)])?;
+    let report = import_answering(&server, &files, answers)?;
+    check_purchase(&report, &totals(30, 6))
+}
+
+#[test]
+fn values_decide_about_discounts_cents_and_order_numbers() -> Result<()> {
+    for (columns, lines) in [
+        ("price,qty,discount", ["4.00,2,1.50", "3.50,1,0"]),
+        ("price,qty,discount", ["4.00,2,0.25", "4.00,1,0"]),
+        (
+            "price,qty,amount,discount",
+            ["4.00,2,6.50,1.50", "3.50,1,3.50,0"],
+        ),
+        ("amount,discount,rest", ["8.00,1.50,6.50", "3.50,0,3.50"]),
+        ("price,qty,discount", ["4.00,2,-1.50", "3.50,1,0"]),
+        (
+            "price,qty,paid,discount",
+            ["3.25,2,6.50,1.50", "3.50,1,3.50,0"],
+        ),
+        ("amount_cents", ["650", "350"]),
+    ] {
+        check_layout(&format!("ref,customer_id,date,{columns}"), lines, &[])?;
+    }
+    // The price may be a reduced one.
+    let header = "ref,customer_id,date,price,qty,amount,discount";
+    let answer = "export.amount=amount * (1 - discount)";
+    check_layout(header, ["4.00,2,8.00,0.25", "4.00,1,4.00,0"], &[answer])
+}
+
+#[test]
+fn an_export_without_names_asks_for_each_part() -> Result<()> {
+    let answers = [
+        "export.customer=c2",
+        "export.purchase=export",
+        "export.status=",
+        "export.order=c1",
+        "export.amount=c4 * c5",
+    ];
+    check_layout("c1,c2,c3,c4,c5", ["3.25,2", "3.50,1"], &answers)
 }

@@ -28,6 +28,18 @@ fn import(server: &Server, source: &str) -> Result<Value> {
     server.client().ask(&["import", source, "--yes"])
 }
 
+/// Imports with `answers`. Without each one and those after it, the import must offer it, and stop.
+fn import_answering(server: &Server, source: &str, answers: &[&str]) -> Result<Value> {
+    let mut command = vec!["import", source, "--yes"];
+    for answer in answers {
+        let stopped = server.client().refused(&command)?;
+        ensure!(stopped.message.contains(answer), "{stopped:?}");
+        ensure!(table_count(server)? == 0, "a table was kept");
+        command.extend(["--answer", answer]);
+    }
+    server.client().ask(&command)
+}
+
 /// A table of an import's report.
 fn table<'a>(report: &'a Value, name: &str) -> Result<&'a Value> {
     let mut tables = report["tables"].as_array().into_iter().flatten();

@@ -185,18 +185,15 @@ fn the_jaffle_shop_has_payments_as_lines() -> Result<()> {
         ("raw_orders.csv", orders.as_str()),
         ("raw_payments.csv", payments.as_str()),
     ];
-    let report = import(&server, &export(&server, "jaffle", &files)?)?;
+    let files = export(&server, "jaffle", &files)?;
+    let report = super::import_answering(&server, &files, &["raw_orders.cents=yes"])?;
     let totals = Totals {
         orders: 99,
         buyers: 62,
-        sales_cents: paid * 100,
+        sales_cents: paid,
     };
     check_purchase(&report, &totals)?;
     assert_eq!(report["people"], 100, "{report}");
-    let questions = report["purchase"]["questions"].as_array();
-    let mut questions = questions.into_iter().flatten();
-    let is_asked = questions.any(|one| one["key"] == "raw_orders.cents" && one["open"] == true);
-    assert!(is_asked, "{report}");
     Ok(())
 }
 

@@ -10,6 +10,7 @@ import {
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { type StatusChoice, withChoice } from "./document";
+import { needsAnswer } from "./Questions";
 
 /** What to examine, and what an import has derived from its samples. */
 export interface Hints {
@@ -39,7 +40,8 @@ export function useProposal(hints: Hints, savesDraft: boolean) {
 
   const event = response?.preview?.event;
   const { mutate: saveDraft, isPending: isSaving } = useWrite(CatalogService.method.apply);
-  const canSave = savesDraft && !hasUnclassified(response?.preview);
+  const isDecided = !hasUnclassified(response?.preview) && !needsAnswer(response?.questions ?? []);
+  const canSave = savesDraft && isDecided;
   const first = canSave && event?.edit?.revision === 0n ? event.edit : undefined;
   const mayBeFirst = useRef(true);
   useEffect(() => {

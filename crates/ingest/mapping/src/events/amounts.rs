@@ -11,7 +11,7 @@ use tagma_core::{
 };
 
 use super::{
-    formula::{Formula, TOLERANCE, numbers, unnamed_numbers},
+    formula::{Formula, TERMS_MAX, TOLERANCE, numbers, unnamed_numbers},
     questions::{none_option, plain_option},
     sample::{Sample, Spread},
     source::{SourceDraft, expression},
@@ -55,9 +55,18 @@ type RefundOption = ((String, Message), Option<Refunds>);
 
 /// The columns that are named like an amount or a price, the most likely first.
 pub(super) fn money_columns(table: &TableSchema) -> Vec<&Name> {
-    let roles = [words::PAID, words::AMOUNT, words::PRICE];
-    let columns = roles.iter().flat_map(|role| role.columns(table, is_number));
+    let columns = words::SALES
+        .iter()
+        .flat_map(|role| role.columns(table, is_number));
     columns.collect()
+}
+
+/// Whether a table is named as one of refunds, or has no other money.
+pub(super) fn is_refund_table(table: &TableSchema) -> bool {
+    let has_only_refunds =
+        !words::REFUND.columns(table, is_number).is_empty() && money_columns(table).is_empty();
+    words::REFUND_TABLE.fits_table(table)
+        || (has_only_refunds && !words::ORDER_TABLE.fits_table(table))
 }
 
 /// The columns that may have the amount in a table of refunds, the most likely first.
@@ -283,6 +292,13 @@ impl<'a> SourceDraft<'a, '_> {
         let total = amounts
             .iter()
             .position(|one| self.is_paid_instead(one, &amounts[0]));
+        // If only one line says whether its order counts, the other lines must have no amount.
+        let is_once = |name| self.sample.spread(name) == Spread::Once;
+        let on_first_line = amounts
+            .iter()
+            .position(|one| one.basis <= Basis::Named && one.formula.column().is_some_and(is_once));
+        let has_head = self.status.iter().chain(&self.flags).copied().any(is_once);
+        let total = on_first_line.filter(|_| has_head).or(total);
         amounts[..=total.unwrap_or(0)].rotate_right(1);
         if self.is_refund_table || self.source.refunds.is_some() {
             amounts.retain(|amount| amount.basis != Basis::Absent);
@@ -379,28 +395,22 @@ impl<'a> SourceDraft<'a, '_> {
                 count.fract() != 0.0 || !(1.0..=COUNT_MAX).contains(&count)
             })
         };
+        let mut terms = numbers(table);
+        terms.retain(|_| money_columns(table).is_empty());
+        terms.truncate(TERMS_MAX);
+        let (counts, mut prices): (Vec<_>, Vec<_>) =
+            terms.into_iter().partition(|one| is_count(*one));
+        prices.retain(|name| unnamed_numbers(table).contains(name));
         let mut found = Vec::new();
-        let unnamed = unnamed_numbers(table);
-        for price in unnamed
-            .iter()
-            .filter(|name| money_columns(table).is_empty() && !is_count(name))
-        {
-            found.push(Formula::of(&[price]));
-            let counts = numbers(table).into_iter().filter(|name| is_count(name));
-            found.extend(counts.map(|count| Formula::of(&[price, count])));
+        for price in prices {
+            let products = counts.iter().map(|count| Formula::of(&[price, count]));
+            for gross in products.chain([Formula::of(&[price])]) {
+                found.extend(gross.with_deductions(table, sample));
+            }
         }
-        let mut found = Vec::from_iter(
-            found
-                .iter()
-                .flat_map(|gross| gross.with_deductions(table, sample)),
-        );
         if let Some(answer) = self.answer(topic) {
-            found.retain(|formula| formula.text() != answer);
-            found.extend(
-                Formula::all(table)
-                    .into_iter()
-                    .find(|one| one.text() == answer),
-            );
+            let mut all = Formula::all(table).into_iter();
+            found.extend(all.find(|one| one.text() == answer && !found.contains(one)));
         }
         found.retain(|formula| !known.contains(formula));
         found

@@ -34,11 +34,10 @@ impl SourceDraft<'_, '_> {
         amount: &Formula<'_>,
         sample: Option<&Sample>,
     ) -> Result<()> {
-        let is_whole = amount.factors.iter().all(|name| is_integer(table, name));
         let Some(&name) = amount
             .factors
             .first()
-            .filter(|_| is_whole && !self.is_refund_table)
+            .filter(|name| is_integer(table, name) && !self.is_refund_table)
         else {
             return Ok(());
         };
@@ -47,7 +46,7 @@ impl SourceDraft<'_, '_> {
         sales.retain(|sale| *sale > 0.0);
         sales.sort_by(f64::total_cmp);
         let may_be_cents = sales.first().is_some_and(|least| *least >= CENTS_MIN)
-            && sales[sales.len() / 2] >= MEDIAN_CENTS_MIN;
+            && sales[(sales.len() - 1) / 2] >= MEDIAN_CENTS_MIN;
         let is_named = words::CENTS.fits(table, name) || name.as_str().ends_with("_分");
         let mut options = vec![
             ("no".to_owned(), message!("proposal_whole_units", "no")),

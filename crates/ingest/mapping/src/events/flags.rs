@@ -33,7 +33,7 @@ fn is_named(name: &Name, list: &str) -> bool {
     words::position_in(list, &stem.trim_end_matches("_flag_").replace('已', "")).is_some()
 }
 
-impl SourceDraft<'_, '_> {
+impl<'a> SourceDraft<'a, '_> {
     fn flag(&self, name: &Name) -> Option<Flag> {
         let mut values = self.sample.distinct(name, &self.sample.rows);
         let mut take = |words: [&str; 6]| {
@@ -72,7 +72,7 @@ impl SourceDraft<'_, '_> {
         Ok(())
     }
 
-    fn choose_flag(&mut self, name: &Name, flag: &Flag, column_type: ColumnType) -> Result<()> {
+    fn choose_flag(&mut self, name: &'a Name, flag: &Flag, column_type: ColumnType) -> Result<()> {
         let rows = self.sample.rows.len();
         let set = flag
             .yes
@@ -139,7 +139,9 @@ impl SourceDraft<'_, '_> {
         if is_unexplained {
             self.require(&topic);
         }
-        self.conditions.extend(choices.swap_remove(chosen).2);
+        let condition = choices.swap_remove(chosen).2;
+        self.flags.extend(condition.is_some().then_some(name));
+        self.conditions.extend(condition);
         Ok(())
     }
 }

@@ -15,12 +15,14 @@ use super::{
 /// Amounts that differ by less are equal.
 pub(super) const TOLERANCE: f64 = 0.005;
 /// The number of numeric columns that are combined. It bounds the search.
-const TERMS_MAX: usize = 12;
+pub(super) const TERMS_MAX: usize = 12;
 
 /// How a discount is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Deduction {
     Amount,
+    /// An amount with a minus sign.
+    Negative,
     Share,
     Percent,
     /// The share that is paid, as in 八五折.
@@ -28,12 +30,19 @@ enum Deduction {
 }
 
 impl Deduction {
-    const ALL: [Self; 4] = [Self::Amount, Self::Share, Self::Percent, Self::Factor];
+    const ALL: [Self; 5] = [
+        Self::Amount,
+        Self::Negative,
+        Self::Share,
+        Self::Percent,
+        Self::Factor,
+    ];
 
     /// What follows the product in a formula. `{}` stands for the column.
     fn pattern(self) -> &'static str {
         match self {
             Self::Amount => "- {}",
+            Self::Negative => "+ {}",
             Self::Share => "* (1 - {})",
             Self::Percent => "* (1 - {} * 0.01)",
             Self::Factor => "* {}",
@@ -140,6 +149,7 @@ impl<'a> Formula<'a> {
         let discount = sample.number(name, row);
         match how {
             Deduction::Amount => gross - discount,
+            Deduction::Negative => gross + discount,
             Deduction::Share => gross * (1.0 - discount),
             Deduction::Percent => gross * (1.0 - discount * 0.01),
             Deduction::Factor => gross * discount,
@@ -150,16 +160,18 @@ impl<'a> Formula<'a> {
     pub(super) fn equals(&self, table: &TableSchema, sample: &Sample, result: &Name) -> bool {
         let is_share = self
             .discount
-            .is_some_and(|(_, how)| how != Deduction::Amount);
-        let rounding = match table.column(result.as_str()).map(|one| one.column_type) {
+            .is_some_and(|(_, how)| !matches!(how, Deduction::Amount | Deduction::Negative));
+        let rounding: f64 = match table.column(result.as_str()).map(|one| one.column_type) {
             Some(ColumnType::Int) if is_share => 1.0,
             _ if is_share => 0.01,
             _ => 0.0,
         };
-        let is_sale = |row| sample.number(result, row) > 0.0;
+        let is_sale = |row| sample.number(result, row) > 0.0 || self.value(sample, row) > TOLERANCE;
         let difference = |row| (self.value(sample, row) - sample.number(result, row)).abs();
+        // Otherwise, any small count would equal some formula.
+        let allowed = |row| rounding.min(0.02 * sample.number(result, row).abs()) + TOLERANCE;
         !self.reads(result)
-            && !sample.any(&|row| is_sale(row) && difference(row) > rounding + TOLERANCE)
+            && !sample.any(&|row| is_sale(row) && difference(row) > allowed(row))
             && sample.any(&is_sale)
     }
 
@@ -169,23 +181,22 @@ impl<'a> Formula<'a> {
         let has_zero =
             sample.any(&|row| sample.text(name, row).is_some() && sample.number(name, row) == 0.0);
         let is_whole = !sample.any(&|row| sample.number(name, row).fract() != 0.0);
-        let mut ways = Vec::new();
-        if is_within(1.0) {
-            let pays_in_full = sample.any(&|row| sample.number(name, row) == 1.0);
-            let is_factor = pays_in_full && !has_zero;
-            ways.push(if is_factor {
-                Deduction::Factor
-            } else {
-                Deduction::Share
-            });
+        let ways: &[Deduction] = if is_within(1.0) && has_zero {
+            &[Deduction::Share]
+        } else if is_within(1.0) && sample.any(&|row| sample.number(name, row) == 1.0) {
+            &[Deduction::Factor]
+        } else if is_within(1.0) {
+            &[Deduction::Share, Deduction::Factor]
+        } else if !sample.any(&|row| sample.number(name, row) > 0.0) {
+            &[Deduction::Negative]
         } else if words::PERCENT.fits(table, name) {
-            ways.push(Deduction::Percent);
+            &[Deduction::Percent]
+        } else if is_whole && is_within(100.0) && !words::MONEY.fits(table, name) {
+            &[Deduction::Amount, Deduction::Percent]
         } else {
-            ways.push(Deduction::Amount);
-            let may_be_percent = is_whole && is_within(100.0) && !words::MONEY.fits(table, name);
-            ways.extend(may_be_percent.then_some(Deduction::Percent));
-        }
-        Vec::from_iter(ways.into_iter().map(|how| self.less(name, how)))
+            &[Deduction::Amount]
+        };
+        Vec::from_iter(ways.iter().map(|how| self.less(name, *how)))
     }
 
     /// The simplest calculation that gives this column in every sale.
@@ -224,7 +235,8 @@ impl<'a> Formula<'a> {
             .copied()
             .chain(self.possible_deductions(table, sample));
         let discount = candidates.find(|name| {
-            sample.any(&|row| sample.number(name, row) != 0.0)
+            // A column of 1 and 0 only says that there was a discount.
+            sample.any(&|row| ![0.0, 1.0].contains(&sample.number(name, row)))
                 && !equation.unwrap_or(self).reads(name)
         });
         let Some(discount) = discount else {
@@ -236,14 +248,16 @@ impl<'a> Formula<'a> {
         if let Some(net) = numbers(table).into_iter().find(is_net).filter(|_| is_named) {
             return clear(Self::of(&[net]));
         }
-        let is_gross = self.factors.len() > 1 || equation.is_some_and(|one| one.discount.is_none());
-        let roles = [words::PAID, words::ORDER_TOTAL];
-        if !is_gross && roles.iter().any(|role| role.fits(table, self.factors[0])) {
+        let is_product = self.factors.len() > 1;
+        let is_gross = is_product || equation.is_some_and(|one| one.discount.is_none());
+        let is = |role: words::Role| !is_product && role.fits(table, self.factors[0]);
+        if is(words::PAID) || (is(words::ORDER_TOTAL) && !is_gross) {
             return clear(self.clone());
         }
         let mut formulas = self.discounted(table, sample, discount);
         let is_deducted = is_gross && is_named && sample.spread(discount) == Spread::PerLine;
-        let is_clear = is_deducted && formulas.len() == 1;
+        // A column that equals a product may be one of a reduced price.
+        let is_clear = is_deducted && is_product && formulas.len() == 1;
         formulas.insert(if is_deducted { formulas.len() } else { 0 }, self.clone());
         NetAmounts { formulas, is_clear }
     }
@@ -256,6 +270,7 @@ impl<'a> Formula<'a> {
         sample: &Sample,
     ) -> Vec<&'a Name> {
         let mut found = unnamed_numbers(table);
+        found.truncate(TERMS_MAX);
         found.retain(|name| {
             let number = |row| sample.number(name, row).abs();
             let zeros = sample.rows.iter().filter(|row| number(**row) == 0.0);

@@ -29,14 +29,16 @@ impl<'a> SourceDraft<'a, '_> {
         let is_unnamed = self.has_unnamed_money();
         for other in data_columns(self.table).filter(|one| is_code(one.column_type)) {
             let name = &other.name;
-            let key = if answer == Some(name.as_str()) {
-                vec![name.clone()]
-            } else {
+            let is_answer = answer == Some(name.as_str());
+            // Receipt numbers that start again are shared by people, like a category.
+            let values = || self.sample.distinct(name, &self.sample.rows).len();
+            let is_offered =
+                is_answer || self.resembles_order_number(name) || (is_unnamed && values() > 2);
+            let key = if is_offered && is_unnamed && !is_answer {
                 self.key_of_number(name, time)
+            } else {
+                vec![name.clone()]
             };
-            let is_offered = answer == Some(name.as_str())
-                || self.resembles_order_number(name)
-                || (is_unnamed && key.len() > 1);
             if is_offered && !keys.contains(&key) && !words::PERSONAL.fits(self.table, name) {
                 keys.push(key);
             }
@@ -107,6 +109,7 @@ impl<'a> SourceDraft<'a, '_> {
         }
         key.push(time.clone());
         let orders = sample.groups(&key).len();
+        let shared = surplus(&key);
         // A store divides few of a person's receipts, unlike a product.
         let codes = data_columns(self.table).filter(|one| is_code(one.column_type));
         let stores = codes
@@ -114,7 +117,8 @@ impl<'a> SourceDraft<'a, '_> {
             .filter(|wider| {
                 let is_filled = sample.filled(&wider[2], &sample.rows) == sample.rows.len();
                 is_filled
-                    && surplus(wider) < surplus(&key)
+                    && shared > 0
+                    && surplus(wider) < shared
                     && 10 * sample.groups(wider).len() <= 11 * orders
             });
         let store = stores.min_by_key(|wider| {

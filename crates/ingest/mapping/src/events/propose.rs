@@ -13,7 +13,7 @@ use tagma_core::{
 };
 
 use super::{
-    amounts::{money_columns, refund_columns},
+    amounts::{is_refund_table, money_columns, refund_columns},
     cents::{divide_cents, has_cents},
     concepts::Headers,
     host::Host,
@@ -139,7 +139,7 @@ pub(crate) fn can_be_source(table: &TableSchema) -> bool {
 fn holds_refunds(table: &TableSchema) -> bool {
     let is_dated_child = table.parent.is_some() && !time_columns(table).is_empty();
     (can_be_source(table) || is_dated_child)
-        && words::REFUND_TABLE.fits_table(table)
+        && is_refund_table(table)
         && (!refund_columns(table).is_empty() || has_only_unnamed_numbers(table))
 }
 
@@ -522,6 +522,7 @@ impl EventDraft<'_> {
         }
         for question in &mut asked.questions {
             question.is_open &= question.key != amount_key;
+            question.is_required &= question.is_open;
         }
         options.push(none_option());
         let text = message!("proposal_line_amount", "What is the amount of one line?");

@@ -60,11 +60,13 @@ pub(super) struct SourceDraft<'a, 'q> {
     pub(super) line_properties: Vec<Name>,
     /// Whether the first of `conditions` selects events of a log.
     pub(super) selects_event: bool,
-    /// If some rows are refunds: the condition for the purchases without those.
+    /// In a log with refund events: the condition for the purchases without those.
     pub(super) without_refunds: Option<String>,
     /// The amount of one row of a return, if its rows repeat a negative total.
     pub(super) line_of_return: Option<Scalar>,
     pub(super) status: Option<&'a Name>,
+    /// The yes-or-no columns that `conditions` test.
+    pub(super) flags: Vec<&'a Name>,
     pub(super) is_in_cents: bool,
     /// The columns that have a role, and so are not properties.
     pub(super) used: Vec<&'a Name>,
@@ -94,6 +96,7 @@ pub(super) async fn derive(
         without_refunds: None,
         line_of_return: None,
         status: None,
+        flags: Vec::new(),
         is_in_cents: false,
         used: Vec::new(),
         questionnaire,

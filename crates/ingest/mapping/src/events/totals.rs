@@ -4,7 +4,6 @@ use tagma_core::{
     business_event::{EventSource, Refunds, SourceLines, column},
     error::ServiceResult as Result,
     schema::Name,
-    sql_text::quoted,
 };
 
 use super::{
@@ -71,6 +70,7 @@ impl<'a> SourceDraft<'a, '_> {
                 .orders
                 .iter()
                 .filter(|rows| sample.number(name, rows[0]) < 0.0);
+            let has_returns = returns.clone().next().is_some();
             let adds_up = |line: &Formula<'_>| {
                 returns.clone().all(|rows| {
                     let sum: f64 = rows.iter().map(|row| line.value(sample, *row)).sum();
@@ -78,12 +78,13 @@ impl<'a> SourceDraft<'a, '_> {
                 })
             };
             let mut all = Formula::all(self.table).into_iter();
-            let Some(line) = all.find(|line| !line.factors.contains(&name) && adds_up(line)) else {
+            let Some(line) =
+                all.find(|line| has_returns && !line.factors.contains(&name) && adds_up(line))
+            else {
                 return Ok(None);
             };
             self.line_of_return = Some(expression(&line.sql())?);
         }
-        self.without_refunds = Some(format!("coalesce({}, 0) >= 0", quoted(name)));
         Ok(Some(name))
     }
 
@@ -119,12 +120,24 @@ impl<'a> SourceDraft<'a, '_> {
         let Some(Refunds::Where(condition)) = self.source.refunds.clone() else {
             return Ok(());
         };
-        if self.selects_event {
-            self.conditions.remove(0);
+        let mut filter = condition.clone();
+        let mut status = None;
+        if let Some(purchases) = self.without_refunds.take() {
+            if self.selects_event {
+                self.conditions.remove(0);
+            }
+            self.conditions.push(purchases);
+        } else {
+            // What rules out a sale also rules out a return.
+            let tests = [&self.conditions[..], &[format!("({condition})")]].concat();
+            filter = expression(&tests.join(" AND "))?;
+            status.clone_from(&self.source.status);
+            self.conditions
+                .push(format!("NOT coalesce({condition}, FALSE)"));
         }
-        self.conditions.extend(self.without_refunds.take());
         let refunds = EventSource {
-            filter: Some(condition),
+            filter: Some(filter),
+            status,
             time: self.source.time.clone(),
             occurrence: self.source.occurrence.clone(),
             amount: self.line_of_return.take().or(self.source.total.clone()),

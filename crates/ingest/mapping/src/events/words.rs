@@ -92,8 +92,8 @@ pub(crate) const ORDER_TOTAL: Role = Role(
     NOT_PAID,
 );
 pub(crate) const DISCOUNT: Role = Role(
-    "优惠金额 折扣金额 discount 优惠 折扣",
-    "code id type after before price 后 前 价",
+    "优惠金额 折扣金额 discount",
+    "code id type after before price",
 );
 pub(crate) const PERCENT: Role = Role("percent percentage pct", "");
 /// What makes a discount an amount, and no rate.
@@ -155,6 +155,8 @@ pub(crate) const OUTLET: Role = Role(
     "",
 );
 
+/// The roles of a column with sales, the most telling first.
+pub(crate) const SALES: [Role; 3] = [PAID, AMOUNT, PRICE];
 /// The roles that a numeric column can have.
 #[rustfmt::skip]
 pub(crate) const NUMBERS: [Role; 14] = [
@@ -308,7 +310,9 @@ impl Role {
 
 /// Whether a numeric column's name says what it is: money, a count, a code or a measure.
 pub(crate) fn names_a_number(table: &TableSchema, column: &Name) -> bool {
-    NUMBERS.iter().any(|role| role.fits(table, column))
+    // These do not say how a discount is written.
+    !Role("=优惠 =折扣 折扣率", "").fits(table, column)
+        && NUMBERS.iter().any(|role| role.fits(table, column))
 }
 
 /// The stored columns, except identifiers and Tagma's own.

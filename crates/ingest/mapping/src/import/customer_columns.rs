@@ -104,7 +104,7 @@ pub(super) fn choose_customer_columns(
         );
         // Where no names show the orders, any dated numbers may be the sales.
         let may_have_sales = orders::has_orders(source, sources)
-            || (orders::is_refunds(source) && has_named_orders)
+            || (orders::is_refunds(source) && sources.len() > 1)
             || (!has_named_orders && orders::may_have_orders(source));
         let loses_sales = is_missing && assumed.is_none() && may_have_sales;
         let is_doubtful = loses_sales || by_values.is_some();

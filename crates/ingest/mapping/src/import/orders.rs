@@ -58,7 +58,12 @@ pub(super) fn name_rank(source: &Source<'_>) -> usize {
 
 pub(super) fn is_refunds(source: &Source<'_>) -> bool {
     let names = [source.noun.snake.as_str()];
-    words::REFUND_TABLE.rank(&names).is_some()
+    let has = |role: &words::Role| {
+        let mut fields = source.fields.iter();
+        fields.any(|one| words::is_number(one.column_type) && one.rank(role).is_some())
+    };
+    let has_only_refunds = has(&words::REFUND) && !words::SALES.iter().any(has);
+    words::REFUND_TABLE.rank(&names).is_some() || (has_only_refunds && !has_order_name(source))
 }
 
 /// Whether an order can have several of its rows, even if none in the sample has.
@@ -92,9 +97,9 @@ pub(super) fn has_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
         && !belongs_to_orders(source, sources)
 }
 
-/// Whether it has dated numbers without a known name, and no name rules out sales.
+/// Whether it has dated rows with unnamed numbers or the name of orders, and no name rules that out.
 pub(super) fn may_have_orders(source: &Source<'_>) -> bool {
-    source.has_unnamed_numbers()
+    (source.has_unnamed_numbers() || has_order_name(source))
         && !source.activity_dates().is_empty()
         && !source.noun.has(NOT_ORDERS)
         && source.content.is_none()
@@ -144,7 +149,9 @@ impl LoadedTable<'_> {
     pub(super) fn order_rank(&self, tables: &[Self]) -> Option<(bool, bool, usize)> {
         let source = self.source;
         let is_activity = matches!(self.table.kind, TableKind::Keyed | TableKind::Events);
-        if !is_activity || self.table.parent.is_some() || source.noun.has(NOT_ORDERS) {
+        let is_other =
+            source.noun.has(NOT_ORDERS) || (is_refunds(source) && !has_order_name(source));
+        if !is_activity || self.table.parent.is_some() || is_other {
             return None;
         }
         if source.content == Some(Content::TopUps) || !source.headers().may_have_sales() {

@@ -81,7 +81,10 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
     }
     for position in 0..loaded.len() {
         let one = &loaded[position];
-        if !one.table.exists && one.order_rank(&loaded).is_some() {
+        let has_refunds = orders::is_refunds(one.source)
+            && one.table.time.is_some()
+            && !one.table.identifiers.is_empty();
+        if !one.table.exists && (has_refunds || one.order_rank(&loaded).is_some()) {
             loaded[position].table.guests_by = guests_by(one);
         }
     }

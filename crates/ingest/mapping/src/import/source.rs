@@ -381,8 +381,7 @@ impl<'a> Source<'a> {
     /// Whether a column holds money.
     pub(super) fn has_amount(&self) -> bool {
         self.fields.iter().any(|field| {
-            let roles = [words::PAID, words::AMOUNT, words::PRICE];
-            let is_named = roles.iter().any(|role| field.rank(role).is_some())
+            let is_named = words::SALES.iter().any(|role| field.rank(role).is_some())
                 || field.phrase.has("*price *amount payment_value");
             is_named && words::is_number(field.column_type)
         })
