@@ -351,6 +351,13 @@ impl<'a> SourceDraft<'a, '_> {
         let is_once = only.is_some_and(|only| self.sample.spread(only) == Spread::Once);
         let has_amount_in_lines = self.child.is_some() && best.basis == Basis::Absent;
         let is_guess = best.basis > Basis::Named && !has_amount_in_lines;
+        // No word prefers `net_amount` to `promo_amount`.
+        let rank = |one: &Amount<'_>| words::AMOUNT.rank(&[one.formula.column()?.as_str()]);
+        let is_tied = |other: &Amount<'_>| is_rival(other) && rank(other) == rank(best);
+        is_unclear |= best.basis == Basis::Named
+            && !words::ORDER_TOTAL.fits(self.table, best.formula.factors[0])
+            && rank(best).is_some()
+            && amounts[1..].iter().any(is_tied);
         is_unclear |= self.has_unnamed_money();
         let is_doubtful = is_unclear || is_once || is_guess || amounts[1..].iter().any(is_rival);
         let options = amounts.iter().map(Amount::option).collect();

@@ -55,7 +55,7 @@ impl<'a> SourceDraft<'a, '_> {
         self.child.is_some() || (self.total.is_some() && self.total_line.is_none())
     }
 
-    /// The column of an order's total, if the orders in which it is negative can be read as refunds.
+    /// The column of an order's total, if the orders where it is negative can be read as refunds.
     /// Lines that repeat it need an amount that adds up to it. Otherwise it only reduces sales.
     pub(super) fn negative_total(&mut self, total: &Formula<'a>) -> Result<Option<&'a Name>> {
         let sample = &self.sample;

@@ -97,7 +97,7 @@ pub(super) fn has_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
         && !belongs_to_orders(source, sources)
 }
 
-/// Whether it has dated rows with unnamed numbers or the name of orders, and no name rules that out.
+/// Whether it has dated rows with unnamed numbers or the name of orders, and may so have sales.
 pub(super) fn may_have_orders(source: &Source<'_>) -> bool {
     (source.has_unnamed_numbers() || has_order_name(source))
         && !source.activity_dates().is_empty()

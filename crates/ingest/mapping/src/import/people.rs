@@ -14,7 +14,7 @@ use super::{
     orders,
     source::{Field, ORDER_DATE, Source, is_placeholder},
 };
-use crate::events::Content;
+use crate::events::{Content, words};
 
 const MEMBER: &str = "member";
 const CUSTOMER: &str = "customer";
@@ -104,7 +104,9 @@ pub(super) fn is_staff(source: &Source<'_>) -> bool {
         return false;
     }
     let has_staff_column = source.fields.iter().any(|one| one.phrase.has(STAFF_COLUMN));
-    noun.has(STAFF) || (has_staff_column && customer_column(source).is_none())
+    // A receipt names its cashier.
+    let is_of_sales = customer_column(source).is_some() || orders::order_number(source).is_some();
+    noun.has(STAFF) || (has_staff_column && !is_of_sales)
 }
 
 /// The column that is named like a customer's number, or else like a customer.
@@ -170,7 +172,8 @@ pub(super) fn customer_score(sources: &[Source<'_>], position: usize) -> Option<
         .iter()
         .any(|link| Some(link.field) == number && sources[link.target].noun.is_customer_table());
     let is_identified = number.is_some() || has_contacts || source.key.len() == 1;
-    if is_extension || !is_identified || is_thing(source) {
+    let is_product = |key: &usize| source.fields[*key].rank(&words::PRODUCT_KEY).is_some();
+    if is_extension || !is_identified || is_thing(source) || source.key.iter().any(is_product) {
         return None;
     }
     // Without a telling name, only a table that dated rows need for their customer qualifies.
