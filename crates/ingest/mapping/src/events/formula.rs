@@ -170,9 +170,13 @@ impl<'a> Formula<'a> {
         let difference = |row| (self.value(sample, row) - sample.number(result, row)).abs();
         // Otherwise, any small count would equal some formula.
         let allowed = |row| rounding.min(0.02 * sample.number(result, row).abs()) + TOLERANCE;
+        // If a net amount plus its discount counted, the gross amount would pass for net.
+        let gross = Self::of(&self.factors);
+        let grows = |row| self.value(sample, row) > gross.value(sample, row) + TOLERANCE;
         !self.reads(result)
             && !sample.any(&|row| is_sale(row) && difference(row) > allowed(row))
             && sample.any(&is_sale)
+            && !sample.any(&|row| is_sale(row) && grows(row))
     }
 
     /// The ways to deduct a column that its values allow, the most likely first.
