@@ -3,105 +3,64 @@
 use std::io::{BufRead, BufReader, Read};
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, GB18030, GBK, UTF_16BE, UTF_16LE};
+use encoding_rs::{Encoding, GB18030, GBK};
 
-/// Bytes at the start that are checked for UTF-16.
-const START_BYTES: u64 = 1024;
 /// Bytes of lines that are not UTF-8 after which the evidence suffices.
 const EVIDENCE_BYTES: usize = 64 * 1024;
 const LINE_BYTES_MAX: u64 = 1 << 20;
 
-/// The encoding of `input`. `None` if it has a byte order mark, is UTF-8 apart from some corrupt
-/// lines, or matches no encoding. Read errors are reported when the file is read as a whole.
-pub(crate) fn detect_encoding(mut input: impl Read) -> Option<&'static Encoding> {
-    let mut start = Vec::new();
-    let _reported_later = input.by_ref().take(START_BYTES).read_to_end(&mut start);
-    if Encoding::for_bom(&start).is_some() {
-        return None;
-    }
-    if let Some(encoding) = utf_16(&start) {
-        return Some(encoding);
-    }
-    let mut input = BufReader::new(start.as_slice().chain(input));
-    let (mut lines, mut line) = (Lines::default(), Vec::new());
-    while lines.invalid_bytes < EVIDENCE_BYTES {
+/// The encoding of `input`. `None` if it has a byte order mark, or is UTF-8 apart from some corrupt
+/// lines. Read errors are reported when the file is read as a whole.
+pub(crate) fn detect_encoding(input: impl Read) -> Option<&'static Encoding> {
+    let lines = invalid_lines(input)?;
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&lines.concat(), true);
+    // Without this hint, a short GBK file or one with a corrupt line is read as another encoding.
+    let chinese = lines.iter().filter(|line| is_common_chinese(line)).count();
+    let region = (2 * chinese >= lines.len()).then_some(&b"cn"[..]);
+    let encoding = detector.guess(region, Utf8Detection::Deny);
+    Some(if encoding == GBK { GB18030 } else { encoding })
+}
+
+/// The first lines that are not UTF-8, if they outweigh those that are. `chardetng` cannot decide
+/// that, because it rules out UTF-8 at the first invalid byte.
+fn invalid_lines(input: impl Read) -> Option<Vec<Vec<u8>>> {
+    let mut input = BufReader::new(input);
+    let mut line = Vec::new();
+    let mut invalid = Vec::new();
+    let mut invalid_bytes = 0;
+    let mut valid_weight = 0;
+    while invalid_bytes < EVIDENCE_BYTES {
         line.clear();
         let mut limited = input.by_ref().take(LINE_BYTES_MAX);
-        match limited.read_until(b'\n', &mut line) {
-            Ok(1..) => lines.add(&line),
-            _ => break,
-        }
-    }
-    lines.encoding()
-}
-
-/// Delimiters, digits and line ends have a zero byte in UTF-16, always on the same side.
-fn utf_16(start: &[u8]) -> Option<&'static Encoding> {
-    let (units, _) = start.as_chunks::<2>();
-    let zeros = |side: usize| units.iter().filter(|unit| unit[side] == 0).count();
-    let is_wide = |side: usize| zeros(side) * 4 > units.len() && zeros(side) > 8 * zeros(1 - side);
-    match (is_wide(0), is_wide(1)) {
-        (true, _) => Some(UTF_16BE),
-        (_, true) => Some(UTF_16LE),
-        _ => None,
-    }
-}
-
-/// The lines that are not ASCII.
-#[derive(Default)]
-struct Lines {
-    invalid: Vec<Vec<u8>>,
-    invalid_bytes: usize,
-    /// Weighted count of valid lines. Two-byte characters occur by chance in other encodings.
-    valid_weight: usize,
-}
-
-impl Lines {
-    fn add(&mut self, line: &[u8]) {
-        match std::str::from_utf8(line) {
-            Ok(_) if line.is_ascii() => {}
-            Ok(text) if text.chars().all(|c| c.len_utf8() < 3) => self.valid_weight += 3,
-            Ok(_) => self.valid_weight += 100,
-            // The sample or the file ends inside a character.
-            Err(error) if error.error_len().is_none() && error.valid_up_to() > 0 => {}
-            Err(_) => {
-                self.invalid_bytes += line.len();
-                self.invalid.push(line.to_vec());
-            }
-        }
-    }
-
-    fn encoding(&self) -> Option<&'static Encoding> {
-        if self.invalid.len() <= self.valid_weight {
+        let Ok(1..) = limited.read_until(b'\n', &mut line) else {
+            break;
+        };
+        if Encoding::for_bom(&line).is_some() {
             return None;
         }
-        let share = |fits: &dyn Fn(&[u8]) -> bool| {
-            let fitting = self.invalid.iter().filter(|line| fits(line));
-            fitting.count() * 100 / self.invalid.len()
-        };
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-        detector.feed(&self.invalid.concat(), true);
-        // Short samples fit several East Asian encodings equally well.
-        let region = (share(&is_common_chinese) >= 50).then_some(&b"cn"[..]);
-        let encoding = detector.guess(region, Utf8Detection::Deny);
-        let encoding = if encoding == GBK { GB18030 } else { encoding };
-        let decodes = |line: &[u8]| {
-            let text = encoding.decode_without_bom_handling_and_without_replacement(line);
-            let is_noise = |c: char| c.is_control() && !matches!(c, '\t' | '\r' | '\n' | '\x01');
-            text.is_some_and(|text| !text.contains(is_noise))
-        };
-        // Any bytes are valid in a single-byte encoding, so a stray one is no evidence.
-        let is_in_word = |line: &[u8]| {
-            let is_joined = |pair: &[u8]| !pair.is_ascii() && pair.iter().all(is_word_byte);
-            line.windows(2).any(is_joined)
-        };
-        let has_evidence = !encoding.is_single_byte() || share(&is_in_word) >= 50;
-        (has_evidence && share(&decodes) >= 90).then_some(encoding)
+        match std::str::from_utf8(&line) {
+            Ok(text) if text.is_ascii() => {}
+            // Two-byte characters occur by chance in other encodings.
+            Ok(text) if text.chars().all(|c| c.len_utf8() < 3) => valid_weight += 3,
+            Ok(_) => valid_weight += 100,
+            // The sample or the file ends inside a character.
+            Err(error) if error.error_len().is_none() && error.valid_up_to() > 0 => {}
+            Err(_) if has_non_ascii_word(&line) => {
+                invalid_bytes += line.len();
+                invalid.push(line.clone());
+            }
+            // A stray byte is no evidence: it is valid in any single-byte encoding.
+            Err(_) => {}
+        }
     }
+    (invalid.len() > valid_weight).then_some(invalid)
 }
 
-fn is_word_byte(byte: &u8) -> bool {
-    byte.is_ascii_alphanumeric() || (0x80..0xfe).contains(byte)
+fn has_non_ascii_word(line: &[u8]) -> bool {
+    let is_word_byte = |byte: &u8| byte.is_ascii_alphanumeric() || (0x80..0xfe).contains(byte);
+    let mut pairs = line.windows(2);
+    pairs.any(|pair| !pair.is_ascii() && pair.iter().all(is_word_byte))
 }
 
 /// Whether all that is not ASCII comes in pairs as those of GB 2312, the common characters of
@@ -134,11 +93,13 @@ mod tests {
             let bytes = encoding.encode(text).0;
             assert_eq!(detect_encoding(&*bytes), Some(encoding), "{text}");
         }
-        let units = || "id,城市\n1,上海\n".encode_utf16();
-        let little: Vec<u8> = units().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(detect_encoding(&*little), Some(UTF_16LE));
-        let big: Vec<u8> = units().flat_map(u16::to_be_bytes).collect();
-        assert_eq!(detect_encoding(&*big), Some(UTF_16BE));
+    }
+
+    #[test]
+    fn gbk_with_a_truncated_character_is_detected() {
+        let text = "1,上海\n2,已完成\n3,修护面霜\n".repeat(10);
+        let bytes = [&*GBK.encode(&text).0, b"4,\xc9\xcf\xba,7\n"].concat();
+        assert_eq!(detect_encoding(&*bytes), Some(GB18030));
     }
 
     #[test]

@@ -1,6 +1,12 @@
 //! Text of any encoding as UTF-8, a piece at a time.
+//!
+//! `encoding_rs_io` is not used: it writes U+FFFD for invalid bytes, so a corrupt row could not be
+//! distinguished from a valid one that contains this character.
 
-use std::io::{self, Read};
+use std::{
+    collections::VecDeque,
+    io::{self, BufRead, BufReader, Read},
+};
 
 use encoding_rs::{Decoder, DecoderResult, Encoding};
 
@@ -11,71 +17,49 @@ pub(crate) const MALFORMED: u8 = 0xff;
 
 /// Reads UTF-8, with [`MALFORMED`] where the input could not be read.
 pub(crate) struct Transcoder<R> {
-    input: R,
+    input: BufReader<R>,
     decoder: Decoder,
-    raw: Box<[u8]>,
-    /// Of `raw`, what is not yet decoded.
-    left: std::ops::Range<usize>,
-    is_last: bool,
+    /// Decoded, but not yet read.
+    text: VecDeque<u8>,
     is_done: bool,
-    text: Vec<u8>,
-    taken: usize,
 }
 
 impl<R: Read> Transcoder<R> {
     /// A byte order mark is text here.
     pub(crate) fn new(input: R, encoding: &'static Encoding) -> Self {
         Self {
-            input,
+            input: BufReader::with_capacity(PIECE_BYTES, input),
             decoder: encoding.new_decoder_without_bom_handling(),
-            raw: vec![0; PIECE_BYTES].into_boxed_slice(),
-            left: 0..0,
-            is_last: false,
+            text: VecDeque::new(),
             is_done: false,
-            text: Vec::new(),
-            taken: 0,
         }
     }
 
     fn refill(&mut self) -> io::Result<()> {
-        if self.left.is_empty() && !self.is_last {
-            let read = self.input.read(&mut self.raw)?;
-            self.left = 0..read;
-            self.is_last = read == 0;
-        }
-        self.taken = 0;
-        self.text.resize(PIECE_BYTES, 0);
-        let raw = &self.raw[self.left.clone()];
-        let decoded =
-            self.decoder
-                .decode_to_utf8_without_replacement(raw, &mut self.text, self.is_last);
-        let (result, read, written) = decoded;
-        self.left.start += read;
-        self.text.truncate(written);
+        let raw = self.input.fill_buf()?;
+        let is_last = raw.is_empty();
+        let mut text = vec![0; PIECE_BYTES];
+        let (result, read, written) = self
+            .decoder
+            .decode_to_utf8_without_replacement(raw, &mut text, is_last);
+        self.input.consume(read);
+        text.truncate(written);
         match result {
-            DecoderResult::InputEmpty => self.is_done = self.is_last,
+            DecoderResult::InputEmpty => self.is_done = is_last,
             DecoderResult::OutputFull => {}
-            DecoderResult::Malformed(..) => self.text.push(MALFORMED),
+            DecoderResult::Malformed(..) => text.push(MALFORMED),
         }
+        self.text = text.into();
         Ok(())
     }
 }
 
 impl<R: Read> Read for Transcoder<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.taken == self.text.len() {
-            if self.is_done {
-                return Ok(0);
-            }
-            self.text.clear();
-            self.taken = 0;
+        while self.text.is_empty() && !self.is_done {
             self.refill()?;
         }
-        let ready = &self.text[self.taken..];
-        let length = ready.len().min(buffer.len());
-        buffer[..length].copy_from_slice(&ready[..length]);
-        self.taken += length;
-        Ok(length)
+        self.text.read(buffer)
     }
 }
 
