@@ -1,4 +1,7 @@
 //! The syntax of HTML: tags, attributes and character references.
+//!
+//! `html5gum` is not used: like a browser, it reads the unescaped URL `?a=1&region=x` as
+//! `?a=1®ion=x`, and an emoji that is written as two surrogate references as U+FFFD.
 
 /// The names of the characters U+00A0 to U+00FF.
 const LATIN_1: &str = "nbsp iexcl cent pound curren yen brvbar sect uml copy ordf laquo not shy \

@@ -7,7 +7,6 @@
 
 mod binary;
 mod choice;
-mod compound;
 mod convert;
 #[cfg(test)]
 mod format_tests;
