@@ -11,8 +11,9 @@ use rustls::{
 };
 use tagma_client::Failure;
 use tokio_postgres::config::SslMode;
+use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::{tls_stream::Handshake, verifier::Verifier};
+use super::verifier::Verifier;
 use crate::read::database::{
     settings::{Secrets, Settings},
     trust::{Verification, certificates, identity},
@@ -99,7 +100,7 @@ impl TlsSettings {
         })
     }
 
-    pub(super) fn handshake(&self) -> Result<Handshake, Failure> {
+    pub(super) fn handshake(&self) -> Result<MakeRustlsConnect, Failure> {
         let verifier = Verifier::new(self.verification, self.roots.clone());
         #[expect(deprecated, reason = "object_store requires ring")]
         let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -114,6 +115,6 @@ impl TlsSettings {
         };
         config.enable_sni = self.sends_name;
         config.alpn_protocols = vec![b"postgresql".to_vec()];
-        Ok(Handshake::new(config))
+        Ok(MakeRustlsConnect::new(config))
     }
 }
