@@ -21,7 +21,7 @@ use super::{
     convert::{request_id, status},
     forward::Forwarder,
     guard::caller,
-    leader_calls::LeaderCalls,
+    rpc_table::Handlers,
 };
 use crate::{
     error::Error,
@@ -39,7 +39,7 @@ const AUTH_MESSAGE_BYTES_MAX: usize = 16 * 1024;
 /// Adds AuthService, SidebarService and AccessService.
 pub(super) fn add_services(routes: Routes, context: &Context) -> Routes {
     let auth = AuthServiceServer::new(Accounts::new(context));
-    let sidebar = SidebarServiceServer::new(LeaderCalls::new(context));
+    let sidebar = SidebarServiceServer::new(Handlers::new(context));
     routes
         .add_service(sidebar.max_decoding_message_size(AUTH_MESSAGE_BYTES_MAX))
         .add_service(auth.max_decoding_message_size(AUTH_MESSAGE_BYTES_MAX))

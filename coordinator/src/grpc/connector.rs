@@ -14,7 +14,7 @@ use tonic::service::Routes;
 
 use super::{
     import::sample_database,
-    leader_calls::{LeaderCalls, served_by_leader},
+    rpc_table::{Handlers, rpc_table},
 };
 use crate::{
     clock::now_micros,
@@ -26,18 +26,18 @@ use crate::{
 };
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(ConnectorServiceServer::new(LeaderCalls::new(context)))
+    routes.add_service(ConnectorServiceServer::new(Handlers::new(context)))
 }
 
-served_by_leader! { ConnectorService;
-    list_connectors(pb::ListConnectorsRequest) => list_connectors;
-    save_connector(pb::SaveConnectorRequest) => save_connector;
-    test_connector(pb::TestConnectorRequest) => test_connector;
-    sample_database(pb::SampleDatabaseRequest) => sample_database;
-    list_connector_requests(pb::ListConnectorRequestsRequest) => list_connector_requests;
-    propose_connector_mapping(pb::ProposeConnectorMappingRequest) => propose_connector_mapping;
-    control_connector(pb::ControlConnectorRequest) => control_connector;
-    delete_connector(pb::DeleteConnectorRequest) => delete_connector;
+rpc_table! { ConnectorService for Context;
+    quorum list_connectors(pb::ListConnectorsRequest) => list_connectors;
+    quorum save_connector(pb::SaveConnectorRequest) => save_connector;
+    quorum test_connector(pb::TestConnectorRequest) => test_connector;
+    quorum sample_database(pb::SampleDatabaseRequest) => sample_database;
+    quorum list_connector_requests(pb::ListConnectorRequestsRequest) => list_connector_requests;
+    quorum propose_connector_mapping(pb::ProposeConnectorMappingRequest) => propose_mapping;
+    quorum control_connector(pb::ControlConnectorRequest) => control_connector;
+    quorum delete_connector(pb::DeleteConnectorRequest) => delete_connector;
 }
 
 async fn list_connectors(
@@ -68,7 +68,7 @@ async fn list_connector_requests(
     })
 }
 
-async fn propose_connector_mapping(
+async fn propose_mapping(
     context: &Context,
     request: pb::ProposeConnectorMappingRequest,
 ) -> Result<pb::ProposeConnectorMappingResponse> {

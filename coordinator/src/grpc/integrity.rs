@@ -8,7 +8,7 @@ use tagma_proto::pb::cluster::v1::{
 };
 use tonic::service::Routes;
 
-use super::leader_calls::{LeaderCalls, served_by_leader};
+use super::rpc_table::{Handlers, rpc_table};
 use crate::{
     error::Result,
     service::{
@@ -21,13 +21,13 @@ use crate::{
 const PAGE_TIME: Duration = Duration::from_secs(2);
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(IntegrityServiceServer::new(LeaderCalls::new(context)))
+    routes.add_service(IntegrityServiceServer::new(Handlers::new(context)))
 }
 
-served_by_leader! { IntegrityService;
-    verify_objects(pb::VerifyObjectsRequest) => verify_objects;
-    restore_object(pb::RestoreObjectRequest) => restore_object;
-    repair_object(pb::RepairObjectRequest) => repair_object;
+rpc_table! { IntegrityService for Context;
+    quorum verify_objects(pb::VerifyObjectsRequest) => verify_objects;
+    quorum restore_object(pb::RestoreObjectRequest) => restore_object;
+    quorum repair_object(pb::RepairObjectRequest) => repair_object;
 }
 
 async fn verify_objects(

@@ -17,146 +17,115 @@ use tonic::{Request, Response, Status, Streaming};
 use super::{
     convert::{invalid, read_request, request_id, status},
     expression::written,
-    forward::{Forwarder, forwarded, relayed},
-    guard::{PerCaller, caller, note_subject},
+    forward::{forwarded, relayed},
+    guard::{caller, note_subject},
+    rpc_table::{Handlers, rpc_table},
 };
 use crate::service::{self, ListChange, ListDraft, NamedList, launch::enforce_audience_check};
 
-pub(super) struct Lists {
-    service: PerCaller<service::ListService>,
-    forwarder: Forwarder,
+rpc_table! { ListService for service::ListService;
+    custom write_list(Streaming<WriteListRequest>) -> WriteListResponse => write_list;
+    local list_lists(ListListsRequest) => list_lists;
+    leader delete_list(DeleteListRequest) => delete_list;
+    leader freeze_segment(FreezeSegmentRequest) => freeze_segment;
 }
 
-impl Lists {
-    pub(super) fn new(context: &service::Context) -> Self {
-        Self {
-            service: PerCaller::new(context, service::ListService::new),
-            forwarder: Forwarder::new(context),
-        }
+async fn write_list(
+    handlers: &Handlers<service::ListService>,
+    mut request: Request<Streaming<WriteListRequest>>,
+) -> Result<Response<WriteListResponse>, Status> {
+    let service = handlers.service.of(&request)?;
+    let caller = caller(&request)?;
+    let Some(Message::Header(header)) = next(request.get_mut()).await? else {
+        return Err(invalid("the first message must be `header`"));
+    };
+    note_subject(&caller, &header);
+    caller.record_start().await.map_err(status)?;
+    if let Some(leader) = handlers.forwarder.target(&request)? {
+        let message = Some(Message::Header(header));
+        let first = stream::iter([WriteListRequest { message }]);
+        // An error in the client's stream ends the forwarded one, without its final message.
+        let rest = forwarded(request).map(|rest| rest.scan((), |(), m| future::ready(m.ok())));
+        let sent = rest.map(|rest| first.chain(rest));
+        return client(leader).write_list(sent).await.map_err(relayed);
     }
+    let mut messages = request.into_inner();
+    let change = change_of(&header)?;
+    let mut draft = ListDraft::default();
+    loop {
+        let entries = match next(&mut messages).await? {
+            Some(Message::Entries(entries)) => entries,
+            Some(Message::End(_)) => break,
+            _ => {
+                return Err(invalid(
+                    "the list is incomplete: `header` must be followed by `entries` messages \
+                     and a final `end`",
+                ));
+            }
+        };
+        let (of, values) = (&entries.r#type, &entries.values);
+        service.take(&mut draft, of, values).map_err(status)?;
+    }
+    let (rejected, sample) = (draft.rejected, std::mem::take(&mut draft.sample));
+    let id = request_id(header.request_id);
+    let written = service.write((&header.name, change), draft, id).await;
+    let (index, kept) = written.map_err(status)?;
+    let sample = sample.into_iter();
+    let sample = sample.map(|(entry, reason)| RejectedEntry {
+        entry,
+        reason_detail: tagma_proto::message_detail(&reason),
+        reason: reason.text,
+    });
+    Ok(Response::new(WriteListResponse {
+        log_index: index.0,
+        list: Some(to_wire(kept)),
+        rejected,
+        rejected_sample: sample.collect(),
+    }))
+}
+
+async fn list_lists(
+    service: &service::ListService,
+    request: ListListsRequest,
+) -> Result<ListListsResponse, Status> {
+    let index = request.log_index.map(LogIndex);
+    let lists = service.lists(index).await.map_err(status)?;
+    let lists = lists.into_iter().map(to_wire).collect();
+    Ok(ListListsResponse { lists })
+}
+
+async fn delete_list(
+    service: &service::ListService,
+    request: DeleteListRequest,
+) -> Result<DeleteListResponse, Status> {
+    let id = request_id(request.request_id);
+    let index = service.delete(&request.name, id).await;
+    let log_index = index.map_err(status)?.0;
+    Ok(DeleteListResponse { log_index })
+}
+
+async fn freeze_segment(
+    service: &service::ListService,
+    request: FreezeSegmentRequest,
+) -> Result<FreezeSegmentResponse, Status> {
+    let (read, id) = (read_request(request.at), request_id(request.request_id));
+    let expression = written(request.expression)?;
+    let warnings = enforce_audience_check(&service.context, &expression, true)
+        .await
+        .map_err(status)?;
+    let frozen = service.freeze(expression, &read, &request.name, id);
+    let (index, kept) = frozen.await.map_err(status)?;
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
+    Ok(FreezeSegmentResponse {
+        warnings,
+        warning_details,
+        log_index: index.0,
+        list: Some(to_wire(kept)),
+    })
 }
 
 fn client(channel: GrpcChannel) -> ListServiceClient {
     ListServiceClient::new(channel).max_encoding_message_size(MESSAGE_BYTES_MAX)
-}
-
-/// The handlers that run on the leader.
-impl Lists {
-    async fn delete_list_here(
-        service: &service::ListService,
-        request: DeleteListRequest,
-    ) -> Result<DeleteListResponse, Status> {
-        let id = request_id(request.request_id);
-        let index = service.delete(&request.name, id).await;
-        let log_index = index.map_err(status)?.0;
-        Ok(DeleteListResponse { log_index })
-    }
-
-    async fn freeze_segment_here(
-        service: &service::ListService,
-        request: FreezeSegmentRequest,
-    ) -> Result<FreezeSegmentResponse, Status> {
-        let (read, id) = (read_request(request.at), request_id(request.request_id));
-        let expression = written(request.expression)?;
-        let warnings = enforce_audience_check(&service.context, &expression, true)
-            .await
-            .map_err(status)?;
-        let frozen = service.freeze(expression, &read, &request.name, id);
-        let (index, kept) = frozen.await.map_err(status)?;
-        let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
-        Ok(FreezeSegmentResponse {
-            warnings,
-            warning_details,
-            log_index: index.0,
-            list: Some(to_wire(kept)),
-        })
-    }
-}
-
-#[tagma_macros::async_impl]
-impl ListService for Lists {
-    async fn write_list(
-        &self,
-        mut request: Request<Streaming<WriteListRequest>>,
-    ) -> Result<Response<WriteListResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let caller = caller(&request)?;
-        let Some(Message::Header(header)) = next(request.get_mut()).await? else {
-            return Err(invalid("the first message must be `header`"));
-        };
-        note_subject(&caller, &header);
-        caller.record_start().await.map_err(status)?;
-        if let Some(leader) = self.forwarder.target(&request)? {
-            let message = Some(Message::Header(header));
-            let first = stream::iter([WriteListRequest { message }]);
-            // An error in the client's stream ends the forwarded one, without its final message.
-            let rest = forwarded(request).map(|rest| rest.scan((), |(), m| future::ready(m.ok())));
-            let sent = rest.map(|rest| first.chain(rest));
-            return client(leader).write_list(sent).await.map_err(relayed);
-        }
-        let mut messages = request.into_inner();
-        let change = change_of(&header)?;
-        let mut draft = ListDraft::default();
-        loop {
-            let entries = match next(&mut messages).await? {
-                Some(Message::Entries(entries)) => entries,
-                Some(Message::End(_)) => break,
-                _ => {
-                    return Err(invalid(
-                        "the list is incomplete: `header` must be followed by `entries` messages \
-                         and a final `end`",
-                    ));
-                }
-            };
-            let (of, values) = (&entries.r#type, &entries.values);
-            service.take(&mut draft, of, values).map_err(status)?;
-        }
-        let (rejected, sample) = (draft.rejected, std::mem::take(&mut draft.sample));
-        let id = request_id(header.request_id);
-        let written = service.write((&header.name, change), draft, id).await;
-        let (index, kept) = written.map_err(status)?;
-        let sample = sample.into_iter();
-        let sample = sample.map(|(entry, reason)| RejectedEntry {
-            entry,
-            reason_detail: tagma_proto::message_detail(&reason),
-            reason: reason.text,
-        });
-        Ok(Response::new(WriteListResponse {
-            log_index: index.0,
-            list: Some(to_wire(kept)),
-            rejected,
-            rejected_sample: sample.collect(),
-        }))
-    }
-
-    async fn list_lists(
-        &self,
-        request: Request<ListListsRequest>,
-    ) -> Result<Response<ListListsResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let index = request.into_inner().log_index.map(LogIndex);
-        let lists = service.lists(index).await.map_err(status)?;
-        let lists = lists.into_iter().map(to_wire).collect();
-        Ok(Response::new(ListListsResponse { lists }))
-    }
-
-    async fn delete_list(
-        &self,
-        request: Request<DeleteListRequest>,
-    ) -> Result<Response<DeleteListResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let here = |request| Self::delete_list_here(&service, request);
-        self.forwarder.led(request, here).await
-    }
-
-    async fn freeze_segment(
-        &self,
-        request: Request<FreezeSegmentRequest>,
-    ) -> Result<Response<FreezeSegmentResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let here = |request| Self::freeze_segment_here(&service, request);
-        self.forwarder.led(request, here).await
-    }
 }
 
 async fn next(messages: &mut Streaming<WriteListRequest>) -> Result<Option<Message>, Status> {

@@ -18,96 +18,56 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     convert::{invalid, status, table_problem_to_wire},
-    forward::Forwarder,
-    guard::{PerCaller, caller},
+    rpc_table::{Handlers, rpc_table},
 };
 use crate::service::{self, Context, EvaluatedLoad};
 
-/// The gRPC handlers of `QualityService`.
-pub(super) struct Quality {
-    service: PerCaller<service::QualityService>,
-    context: Context,
-    forwarder: Forwarder,
+rpc_table! { QualityService for Context;
+    local list_quality(ListQualityRequest) => list_quality;
+    leader settle_problem(pb::SettleProblemRequest) => table_problems::settle_problem;
+    custom compare_files(Streaming<pb::CompareFilesRequest>) -> pb::CompareFilesResponse => compare;
+    local compute_row_keys(pb::ComputeRowKeysRequest) => compute_row_keys;
+    local check_rows(pb::CheckRowsRequest) => row_check::check_rows;
+    local get_load_effect(pb::GetLoadEffectRequest) => load_effect::get_load_effect;
 }
 
-impl Quality {
-    pub(super) fn new(context: &Context) -> Self {
-        Self {
-            service: PerCaller::new(context, service::QualityService::new),
-            context: context.clone(),
-            forwarder: Forwarder::new(context),
-        }
-    }
+async fn list_quality(
+    context: &Context,
+    request: ListQualityRequest,
+) -> Result<ListQualityResponse, Status> {
+    let service = service::QualityService::new(context.clone());
+    let table = request.table;
+    let loads = service.list(&table).await.map_err(status)?;
+    let loads = loads.into_iter().map(judged).collect();
+    let warnings = service.warnings(&table).await;
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
+    let proposed_sensitive = service.proposed_sensitive(&table).await;
+    let problems = service::list_problems(context, &table).await;
+    Ok(ListQualityResponse {
+        loads,
+        warnings,
+        proposed_sensitive,
+        warning_details,
+        problems: problems.iter().map(table_problem_to_wire).collect(),
+    })
 }
 
-#[tagma_macros::async_impl]
-impl QualityService for Quality {
-    async fn list_quality(
-        &self,
-        request: Request<ListQualityRequest>,
-    ) -> Result<Response<ListQualityResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let context = self.context.acting_for(caller(&request)?);
-        let table = request.into_inner().table;
-        let loads = service.list(&table).await.map_err(status)?;
-        let loads = loads.into_iter().map(judged).collect();
-        let warnings = service.warnings(&table).await;
-        let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
-        let proposed_sensitive = service.proposed_sensitive(&table).await;
-        let problems = service::list_problems(&context, &table).await;
-        Ok(Response::new(ListQualityResponse {
-            loads,
-            warnings,
-            proposed_sensitive,
-            warning_details,
-            problems: problems.iter().map(table_problem_to_wire).collect(),
-        }))
-    }
+async fn compare(
+    handlers: &Handlers,
+    request: Request<Streaming<pb::CompareFilesRequest>>,
+) -> Result<Response<pb::CompareFilesResponse>, Status> {
+    let context = handlers.service.of(&request)?;
+    let response = compare_files::compare_files(&context, request.into_inner()).await;
+    response.map(Response::new)
+}
 
-    async fn settle_problem(
-        &self,
-        request: Request<pb::SettleProblemRequest>,
-    ) -> Result<Response<pb::SettleProblemResponse>, Status> {
-        let context = self.context.acting_for(caller(&request)?);
-        let here = |request| table_problems::settle_problem(&context, request);
-        self.forwarder.led(request, here).await
-    }
-
-    async fn compare_files(
-        &self,
-        request: Request<Streaming<pb::CompareFilesRequest>>,
-    ) -> Result<Response<pb::CompareFilesResponse>, Status> {
-        let context = self.context.acting_for(caller(&request)?);
-        let response = compare_files::compare_files(&context, request.into_inner()).await;
-        response.map(Response::new)
-    }
-
-    async fn compute_row_keys(
-        &self,
-        request: Request<pb::ComputeRowKeysRequest>,
-    ) -> Result<Response<pb::ComputeRowKeysResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let keys = service.row_keys(&request.get_ref().rows).map_err(status)?;
-        Ok(Response::new(pb::ComputeRowKeysResponse { keys }))
-    }
-
-    async fn check_rows(
-        &self,
-        request: Request<pb::CheckRowsRequest>,
-    ) -> Result<Response<pb::CheckRowsResponse>, Status> {
-        let context = self.context.acting_for(caller(&request)?);
-        let response = row_check::check_rows(&context, request.into_inner()).await;
-        response.map(Response::new)
-    }
-
-    async fn get_load_effect(
-        &self,
-        request: Request<pb::GetLoadEffectRequest>,
-    ) -> Result<Response<pb::GetLoadEffectResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let response = load_effect::get_load_effect(&service, request.into_inner()).await;
-        response.map(Response::new)
-    }
+async fn compute_row_keys(
+    context: &Context,
+    request: pb::ComputeRowKeysRequest,
+) -> Result<pb::ComputeRowKeysResponse, Status> {
+    let service = service::QualityService::new(context.clone());
+    let keys = service.row_keys(&request.rows).map_err(status)?;
+    Ok(pb::ComputeRowKeysResponse { keys })
 }
 
 /// Converts an evaluated load to its wire form.

@@ -11,7 +11,7 @@ use tagma_proto::pb::privacy::v1::{
 };
 use tonic::service::Routes;
 
-use super::leader_calls::{LeaderCalls, served_by_leader};
+use super::rpc_table::{Handlers, rpc_table};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -25,15 +25,15 @@ use crate::{
 };
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(RetentionServiceServer::new(LeaderCalls::new(context)))
+    routes.add_service(RetentionServiceServer::new(Handlers::new(context)))
 }
 
-served_by_leader! { RetentionService;
-    get_retention(pb::GetRetentionRequest) => get_retention;
-    set_retention(pb::SetRetentionRequest) => set_retention;
-    list_trash(pb::ListTrashRequest) => list_trash;
-    restore_table(pb::RestoreTableRequest) => restore_table;
-    purge_trash(pb::PurgeTrashRequest) => purge_trash;
+rpc_table! { RetentionService for Context;
+    quorum get_retention(pb::GetRetentionRequest) => get_retention;
+    quorum set_retention(pb::SetRetentionRequest) => set_retention;
+    quorum list_trash(pb::ListTrashRequest) => list_trash;
+    quorum restore_table(pb::RestoreTableRequest) => restore_table;
+    quorum purge_trash(pb::PurgeTrashRequest) => purge_trash;
 }
 
 async fn get_retention(

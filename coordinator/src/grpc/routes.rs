@@ -40,15 +40,13 @@ use super::{
     flight::FlightSql,
     guard::{PerCaller, Port, guarded},
     history,
-    identity::Identity,
     ingest::Ingest,
     insight::Insights,
     journal::Journal,
-    list::Lists,
     profile::Profiles,
-    quality::Quality,
     registry::Registry,
     relay::with_relay,
+    rpc_table::Handlers,
     segment::Segments,
     sql::Sql,
     tag::Tags,
@@ -109,7 +107,7 @@ fn add_queries(routes: Routes, context: &Context) -> Routes {
     let sql = || PerCaller::new(context, service::SqlService::new);
     let insights = Insights::new(PerCaller::new(context, service::NodeHost::new));
     let profiles = Profiles::new(context);
-    let lists = Lists::new(context);
+    let lists = Handlers::with(context, service::ListService::new);
     routes
         .add_service(
             SegmentServiceServer::new(Segments::new(context))
@@ -128,7 +126,7 @@ fn add_queries(routes: Routes, context: &Context) -> Routes {
             sql(),
             access::Accounts::new(context),
         )))
-        .add_service(IdentityServiceServer::new(Identity::new(context)))
+        .add_service(IdentityServiceServer::new(Handlers::new(context)))
         .add_service(
             ProfileServiceServer::new(profiles).max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
@@ -147,7 +145,7 @@ fn add_management(routes: Routes, context: &Context) -> Routes {
         .add_service(
             DeadLetterServiceServer::new(letters).max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
-        .add_service(QualityServiceServer::new(Quality::new(context)))
+        .add_service(QualityServiceServer::new(Handlers::new(context)))
         .add_service(
             CatalogServiceServer::new(catalog).max_decoding_message_size(MESSAGE_BYTES_MAX),
         )

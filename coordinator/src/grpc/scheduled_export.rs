@@ -8,7 +8,7 @@ use tagma_proto::pb::export::v1::{
 };
 use tonic::service::Routes;
 
-use super::leader_calls::{LeaderCalls, served_by_leader};
+use super::rpc_table::{Handlers, rpc_table};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -19,13 +19,13 @@ use crate::{
 };
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(ScheduledExportServiceServer::new(LeaderCalls::new(context)))
+    routes.add_service(ScheduledExportServiceServer::new(Handlers::new(context)))
 }
 
-served_by_leader! { ScheduledExportService;
-    list_scheduled_exports(pb::ListScheduledExportsRequest) => list_exports;
-    control_scheduled_export(pb::ControlScheduledExportRequest) => control_export;
-    delete_scheduled_export(pb::DeleteScheduledExportRequest) => delete_export;
+rpc_table! { ScheduledExportService for Context;
+    quorum list_scheduled_exports(pb::ListScheduledExportsRequest) => list_exports;
+    quorum control_scheduled_export(pb::ControlScheduledExportRequest) => control_export;
+    quorum delete_scheduled_export(pb::DeleteScheduledExportRequest) => delete_export;
 }
 
 async fn list_exports(

@@ -3,18 +3,17 @@
 use tagma_delivery::channel::SidebarSettings;
 use tagma_proto::pb::access::v1::{self as pb, sidebar_service_server::SidebarService};
 
-use super::leader_calls::served_by_leader;
+use super::rpc_table::rpc_table;
 use crate::{
     error::{Result, for_public},
     service::{Context, access::AccountService, delivery::LeaderEngine},
 };
 
-served_by_leader! {
-    SidebarService;
-    get_sidebar(pb::GetSidebarRequest) => get;
-    save_sidebar(pb::SaveSidebarRequest) => save;
-    login_with_wecom(pb::LoginWithWecomRequest) => login;
-    sign_sidebar_page(pb::SignSidebarPageRequest) => sign;
+rpc_table! { SidebarService for Context;
+    quorum get_sidebar(pb::GetSidebarRequest) => get;
+    quorum save_sidebar(pb::SaveSidebarRequest) => save;
+    quorum login_with_wecom(pb::LoginWithWecomRequest) => login;
+    quorum sign_sidebar_page(pb::SignSidebarPageRequest) => sign;
 }
 
 async fn get(context: &Context, _: pb::GetSidebarRequest) -> Result<pb::GetSidebarResponse> {

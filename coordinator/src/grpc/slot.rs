@@ -10,9 +10,9 @@ use tagma_proto::pb::{
     },
 };
 use tagma_slots::{Decision, OfferReport, SavedSlot, SlotDocument, SlotEvent};
-use tonic::{Request, Response, Status, service::Routes};
+use tonic::service::Routes;
 
-use super::{convert::status, leader_calls::LeaderCalls};
+use super::rpc_table::{Handlers, rpc_table};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -24,90 +24,37 @@ use crate::{
 };
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(SlotServiceServer::new(LeaderCalls::new(context)))
+    routes.add_service(SlotServiceServer::new(Handlers::new(context)))
 }
 
-#[tagma_macros::async_impl]
-impl SlotService for LeaderCalls {
-    async fn decide(
-        &self,
-        request: Request<pb::DecideRequest>,
-    ) -> Result<Response<pb::DecideResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let response = decide_with_tokens(&context, request.into_inner()).await;
-        response.map(Response::new).map_err(status)
-    }
+rpc_table! { SlotService for Context;
+    local decide(pb::DecideRequest) => decide_with_tokens;
+    leader record_slot_events(pb::RecordSlotEventsRequest) => record;
+    local list_slots(pb::ListSlotsRequest) => list;
+    leader save_slot(pb::SaveSlotRequest) => save;
+    leader delete_slot(pb::DeleteSlotRequest) => delete;
+    local preview_slot(pb::PreviewSlotRequest) => preview;
+    local explain_slots(pb::ExplainSlotsRequest) => explain;
+    local get_slot_report(pb::GetSlotReportRequest) => report;
+}
 
-    async fn record_slot_events(
-        &self,
-        request: Request<pb::RecordSlotEventsRequest>,
-    ) -> Result<Response<pb::RecordSlotEventsResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let here = |request| record_here(&context, request);
-        self.forwarder.led(request, here).await
-    }
+async fn list(context: &Context, _: pb::ListSlotsRequest) -> Result<pb::ListSlotsResponse> {
+    let saved = slots::list(context).await?;
+    let slots = saved.iter().map(slot_to_wire).collect();
+    Ok(pb::ListSlotsResponse { slots })
+}
 
-    async fn list_slots(
-        &self,
-        request: Request<pb::ListSlotsRequest>,
-    ) -> Result<Response<pb::ListSlotsResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let saved = slots::list(&context).await.map_err(status)?;
-        let slots = saved.iter().map(slot_to_wire).collect();
-        Ok(Response::new(pb::ListSlotsResponse { slots }))
-    }
-
-    async fn save_slot(
-        &self,
-        request: Request<pb::SaveSlotRequest>,
-    ) -> Result<Response<pb::SaveSlotResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let here = |request| save_here(&context, request);
-        self.forwarder.led(request, here).await
-    }
-
-    async fn delete_slot(
-        &self,
-        request: Request<pb::DeleteSlotRequest>,
-    ) -> Result<Response<pb::DeleteSlotResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let here = |request| delete_here(&context, request);
-        self.forwarder.led(request, here).await
-    }
-
-    async fn preview_slot(
-        &self,
-        request: Request<pb::PreviewSlotRequest>,
-    ) -> Result<Response<pb::PreviewSlotResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let response = preview(&context, request.into_inner()).await;
-        response.map(Response::new).map_err(status)
-    }
-
-    async fn explain_slots(
-        &self,
-        request: Request<pb::ExplainSlotsRequest>,
-    ) -> Result<Response<pb::ExplainSlotsResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let response = explain(&context, request.into_inner()).await;
-        response.map(Response::new).map_err(status)
-    }
-
-    async fn get_slot_report(
-        &self,
-        request: Request<pb::GetSlotReportRequest>,
-    ) -> Result<Response<pb::GetSlotReportResponse>, Status> {
-        let context = self.context.of(&request)?;
-        let request = request.into_inner();
-        let report = slots::report(&context, &request.name, request.since_unix_us).await;
-        let report = report.map_err(status)?;
-        Ok(Response::new(pb::GetSlotReportResponse {
-            offers: report.offers.into_iter().map(report_to_wire).collect(),
-            total: Some(report_to_wire(report.total)),
-            has_goal: report.has_goal,
-            has_revenue: report.has_revenue,
-        }))
-    }
+async fn report(
+    context: &Context,
+    request: pb::GetSlotReportRequest,
+) -> Result<pb::GetSlotReportResponse> {
+    let report = slots::report(context, &request.name, request.since_unix_us).await?;
+    Ok(pb::GetSlotReportResponse {
+        offers: report.offers.into_iter().map(report_to_wire).collect(),
+        total: Some(report_to_wire(report.total)),
+        has_goal: report.has_goal,
+        has_revenue: report.has_revenue,
+    })
 }
 
 async fn decide_with_tokens(
@@ -129,34 +76,29 @@ async fn decide_with_tokens(
     })
 }
 
-async fn record_here(
+async fn record(
     context: &Context,
     request: pb::RecordSlotEventsRequest,
-) -> Result<pb::RecordSlotEventsResponse, Status> {
+) -> Result<pb::RecordSlotEventsResponse> {
     let events = request.events.into_iter();
     let events =
         Vec::from_iter(events.map(|pb::SlotEvent { token, kind }| SlotEvent { token, kind }));
-    let results = slots::record(context, &events).await.map_err(status)?;
+    let results = slots::record(context, &events).await?;
     let results = results.into_iter().map(str::to_owned).collect();
     Ok(pb::RecordSlotEventsResponse { results })
 }
 
-async fn save_here(
-    context: &Context,
-    request: pb::SaveSlotRequest,
-) -> Result<pb::SaveSlotResponse, Status> {
-    let saved = slots::save(context, &request.json, request.revision).await;
-    let slot = Some(slot_to_wire(&saved.map_err(status)?));
+async fn save(context: &Context, request: pb::SaveSlotRequest) -> Result<pb::SaveSlotResponse> {
+    let saved = slots::save(context, &request.json, request.revision).await?;
+    let slot = Some(slot_to_wire(&saved));
     Ok(pb::SaveSlotResponse { slot })
 }
 
-async fn delete_here(
+async fn delete(
     context: &Context,
     request: pb::DeleteSlotRequest,
-) -> Result<pb::DeleteSlotResponse, Status> {
-    let index = slots::delete(context, &request.name)
-        .await
-        .map_err(status)?;
+) -> Result<pb::DeleteSlotResponse> {
+    let index = slots::delete(context, &request.name).await?;
     Ok(pb::DeleteSlotResponse { log_index: index.0 })
 }
 

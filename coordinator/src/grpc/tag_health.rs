@@ -13,7 +13,7 @@ use tagma_tag_health::{
 };
 use tonic::service::Routes;
 
-use super::leader_calls::{LeaderCalls, served_by_leader};
+use super::rpc_table::{Handlers, rpc_table};
 use crate::{
     error::Result,
     service::{Context, NodeHost, tag_health::store_tag_health},
@@ -21,14 +21,14 @@ use crate::{
 
 /// Adds the service to a coordinator's routes.
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(TagHealthServiceServer::new(LeaderCalls::new(context)))
+    routes.add_service(TagHealthServiceServer::new(Handlers::new(context)))
 }
 
-served_by_leader! { TagHealthService;
-    list_health(pb::ListHealthRequest) => list_health;
-    check_health(pb::CheckHealthRequest) => check_health;
-    get_lineage(pb::GetLineageRequest) => get_lineage;
-    export_lineage(pb::ExportLineageRequest) => export_lineage;
+rpc_table! { TagHealthService for Context;
+    quorum list_health(pb::ListHealthRequest) => list_health;
+    quorum check_health(pb::CheckHealthRequest) => check_health;
+    quorum get_lineage(pb::GetLineageRequest) => get_lineage;
+    quorum export_lineage(pb::ExportLineageRequest) => export_lineage;
 }
 
 async fn list_health(

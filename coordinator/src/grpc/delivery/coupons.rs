@@ -4,21 +4,21 @@ use tagma_core::{ErrorKind, access::Permission, message};
 use tagma_delivery::coupon::{CouponCounts, CouponPool, CouponValue, HolderQuery};
 use tagma_proto::pb::delivery::v1::{self as pb, coupon_service_server::CouponService};
 
-use super::{super::leader_calls::served_by_leader, leader::person};
+use super::{super::rpc_table::rpc_table, leader::person};
 use crate::{
     error::{Error, Result},
     service::{Context, delivery::LeaderEngine},
 };
 
-served_by_leader! { CouponService;
-    list_coupon_pools(pb::ListCouponPoolsRequest) => list_pools;
-    create_coupon_pool(pb::CreateCouponPoolRequest) => create_pool;
-    add_coupons(pb::AddCouponsRequest) => add;
-    set_coupon_expiry(pb::SetCouponExpiryRequest) => set_expiry;
-    set_coupon_value(pb::SetCouponValueRequest) => set_value;
-    release_coupons(pb::ReleaseCouponsRequest) => release;
-    delete_coupon_pool(pb::DeleteCouponPoolRequest) => delete_pool;
-    list_coupon_holders(pb::ListCouponHoldersRequest) => list_holders;
+rpc_table! { CouponService for Context;
+    quorum list_coupon_pools(pb::ListCouponPoolsRequest) => list_pools;
+    quorum create_coupon_pool(pb::CreateCouponPoolRequest) => create_pool;
+    quorum add_coupons(pb::AddCouponsRequest) => add;
+    quorum set_coupon_expiry(pb::SetCouponExpiryRequest) => set_expiry;
+    quorum set_coupon_value(pb::SetCouponValueRequest) => set_value;
+    quorum release_coupons(pb::ReleaseCouponsRequest) => release;
+    quorum delete_coupon_pool(pb::DeleteCouponPoolRequest) => delete_pool;
+    quorum list_coupon_holders(pb::ListCouponHoldersRequest) => list_holders;
 }
 
 /// Rejects a change of coupon pools by a caller with a row scope. All senders share the pools, so

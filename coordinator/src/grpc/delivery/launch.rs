@@ -7,7 +7,7 @@ use tagma_proto::pb::delivery::v1::{
 };
 
 use super::{
-    super::leader_calls::served_by_leader,
+    super::rpc_table::rpc_table,
     deliveries::{plan_to_wire, plan_with_suggestions},
     leader::person,
 };
@@ -21,9 +21,9 @@ use crate::{
     },
 };
 
-served_by_leader! { LaunchService;
-    check_launch(pb::CheckLaunchRequest) => check;
-    explain_campaign(pb::ExplainCampaignRequest) => explain;
+rpc_table! { LaunchService for Context;
+    quorum check_launch(pb::CheckLaunchRequest) => check;
+    quorum explain_campaign(pb::ExplainCampaignRequest) => explain;
 }
 
 async fn check(

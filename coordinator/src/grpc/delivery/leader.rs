@@ -21,7 +21,7 @@ use tagma_proto::{
 use tonic::service::Routes;
 
 use super::{
-    super::leader_calls::{LeaderCalls, served_by_leader},
+    super::rpc_table::{Handlers, rpc_table},
     callbacks, campaigns, channels, deliveries, reports, tasks,
 };
 use crate::{
@@ -36,7 +36,7 @@ const LINK_BYTES_MAX: usize = 64 << 10;
 
 /// Adds the services to a coordinator's routes.
 pub(in crate::grpc) fn add_services(routes: Routes, context: &Context) -> Routes {
-    let service = || LeaderCalls::new(context);
+    let service = || Handlers::new(context);
     let callbacks = CallbackServiceServer::new(service());
     let channels = ChannelServiceServer::new(service());
     let coupons = CouponServiceServer::new(service());
@@ -60,49 +60,49 @@ pub(super) fn person(raw: i64) -> Result<OneId> {
     OneId::from_i64(raw).ok_or_else(invalid)
 }
 
-served_by_leader! { ChannelService;
-    list_channel_kinds(pb::ListChannelKindsRequest) => channels::list_channel_kinds;
-    list_channels(pb::ListChannelsRequest) => channels::list_channels;
-    save_channel(pb::SaveChannelRequest) => channels::save_channel;
-    delete_channel(pb::DeleteChannelRequest) => channels::delete_channel;
-    test_channel(pb::TestChannelRequest) => channels::test_channel;
-    set_consent(pb::SetConsentRequest) => channels::set_consent;
-    get_consent(pb::GetConsentRequest) => channels::get_consent;
-    list_person_consent(pb::ListPersonConsentRequest) => channels::list_person_consent;
-    list_inbox(pb::ListInboxRequest) => channels::list_inbox;
+rpc_table! { ChannelService for Context;
+    quorum list_channel_kinds(pb::ListChannelKindsRequest) => channels::list_channel_kinds;
+    quorum list_channels(pb::ListChannelsRequest) => channels::list_channels;
+    quorum save_channel(pb::SaveChannelRequest) => channels::save_channel;
+    quorum delete_channel(pb::DeleteChannelRequest) => channels::delete_channel;
+    quorum test_channel(pb::TestChannelRequest) => channels::test_channel;
+    quorum set_consent(pb::SetConsentRequest) => channels::set_consent;
+    quorum get_consent(pb::GetConsentRequest) => channels::get_consent;
+    quorum list_person_consent(pb::ListPersonConsentRequest) => channels::list_person_consent;
+    quorum list_inbox(pb::ListInboxRequest) => channels::list_inbox;
 }
 
-served_by_leader! { DeliveryService;
-    plan_delivery(pb::PlanDeliveryRequest) => deliveries::plan_delivery;
-    preview_message(pb::PreviewMessageRequest) => deliveries::preview_message;
-    send_test(pb::SendTestRequest) => deliveries::send_test;
-    create_delivery(pb::CreateDeliveryRequest) => deliveries::create_delivery;
-    list_deliveries(pb::ListDeliveriesRequest) => deliveries::list_deliveries;
-    get_delivery(pb::GetDeliveryRequest) => deliveries::get_delivery;
-    control_delivery(pb::ControlDeliveryRequest) => deliveries::control_delivery;
-    get_report(pb::GetReportRequest) => reports::get_report;
-    set_report_goal(pb::SetReportGoalRequest) => reports::set_report_goal;
-    get_program_report(pb::GetProgramReportRequest) => reports::get_program_report;
-    set_control_group(pb::SetControlGroupRequest) => reports::set_control_group;
+rpc_table! { DeliveryService for Context;
+    quorum plan_delivery(pb::PlanDeliveryRequest) => deliveries::plan_delivery;
+    quorum preview_message(pb::PreviewMessageRequest) => deliveries::preview_message;
+    quorum send_test(pb::SendTestRequest) => deliveries::send_test;
+    quorum create_delivery(pb::CreateDeliveryRequest) => deliveries::create_delivery;
+    quorum list_deliveries(pb::ListDeliveriesRequest) => deliveries::list_deliveries;
+    quorum get_delivery(pb::GetDeliveryRequest) => deliveries::get_delivery;
+    quorum control_delivery(pb::ControlDeliveryRequest) => deliveries::control_delivery;
+    quorum get_report(pb::GetReportRequest) => reports::get_report;
+    quorum set_report_goal(pb::SetReportGoalRequest) => reports::set_report_goal;
+    quorum get_program_report(pb::GetProgramReportRequest) => reports::get_program_report;
+    quorum set_control_group(pb::SetControlGroupRequest) => reports::set_control_group;
 }
 
-served_by_leader! { CampaignService;
-    list_campaigns(pb::ListCampaignsRequest) => campaigns::list_campaigns;
-    get_campaign(pb::GetCampaignRequest) => campaigns::get_campaign;
-    save_campaign(pb::SaveCampaignRequest) => campaigns::save_campaign;
-    test_campaign(pb::TestCampaignRequest) => super::campaign_test::test_campaign;
-    control_campaign(pb::ControlCampaignRequest) => campaigns::control_campaign;
-    delete_campaign(pb::DeleteCampaignRequest) => campaigns::delete_campaign;
+rpc_table! { CampaignService for Context;
+    quorum list_campaigns(pb::ListCampaignsRequest) => campaigns::list_campaigns;
+    quorum get_campaign(pb::GetCampaignRequest) => campaigns::get_campaign;
+    quorum save_campaign(pb::SaveCampaignRequest) => campaigns::save_campaign;
+    quorum test_campaign(pb::TestCampaignRequest) => super::campaign_test::test_campaign;
+    quorum control_campaign(pb::ControlCampaignRequest) => campaigns::control_campaign;
+    quorum delete_campaign(pb::DeleteCampaignRequest) => campaigns::delete_campaign;
 }
 
-served_by_leader! { TaskService;
-    list_tasks(pb::ListTasksRequest) => tasks::list_tasks;
-    complete_task(pb::CompleteTaskRequest) => tasks::complete_task;
-    reveal_task_phone(pb::RevealTaskPhoneRequest) => tasks::reveal_task_phone;
+rpc_table! { TaskService for Context;
+    quorum list_tasks(pb::ListTasksRequest) => tasks::list_tasks;
+    quorum complete_task(pb::CompleteTaskRequest) => tasks::complete_task;
+    quorum reveal_task_phone(pb::RevealTaskPhoneRequest) => tasks::reveal_task_phone;
 }
 
-served_by_leader! { CallbackService;
-    receive(pb::ReceiveRequest) => callbacks::receive;
-    get_unsubscription(pb::GetUnsubscriptionRequest) => callbacks::get_unsubscription;
-    unsubscribe(pb::UnsubscribeRequest) => callbacks::unsubscribe;
+rpc_table! { CallbackService for Context;
+    quorum receive(pb::ReceiveRequest) => callbacks::receive;
+    quorum get_unsubscription(pb::GetUnsubscriptionRequest) => callbacks::get_unsubscription;
+    quorum unsubscribe(pb::UnsubscribeRequest) => callbacks::unsubscribe;
 }

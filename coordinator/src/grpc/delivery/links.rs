@@ -3,17 +3,17 @@
 use tagma_proto::pb::delivery::v1::{self as pb, link_service_server::LinkService};
 use tonic::{Request, Response, Status};
 
-use super::super::{convert::status, leader_calls::LeaderCalls};
+use super::super::{convert::status, rpc_table::Handlers};
 use crate::error::for_public;
 use crate::service::delivery::{LeaderEngine, resolve_link};
 
 #[tagma_macros::async_impl]
-impl LinkService for LeaderCalls {
+impl LinkService for Handlers {
     async fn resolve_link(
         &self,
         request: Request<pb::ResolveLinkRequest>,
     ) -> Result<Response<pb::ResolveLinkResponse>, Status> {
-        let context = &self.context.of(&request)?;
+        let context = &self.service.of(&request)?;
         if let Ok(Some(url)) = resolve_link(context, &request.get_ref().token) {
             return Ok(Response::new(pb::ResolveLinkResponse { url }));
         }
@@ -36,7 +36,7 @@ impl LinkService for LeaderCalls {
         &self,
         request: Request<pb::RecordClickRequest>,
     ) -> Result<Response<pb::RecordClickResponse>, Status> {
-        let context = &self.context.of(&request)?;
+        let context = &self.service.of(&request)?;
         let here = |request: pb::RecordClickRequest| async move {
             context.in_touch().map_err(status)?;
             let engine = LeaderEngine::get(context)

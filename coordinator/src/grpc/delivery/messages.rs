@@ -4,16 +4,16 @@ use tagma_channels::Sms;
 use tagma_delivery::library::{MessageDocument, SavedMessage};
 use tagma_proto::pb::delivery::v1::{self as pb, message_service_server::MessageService};
 
-use super::super::leader_calls::served_by_leader;
+use super::super::rpc_table::rpc_table;
 use crate::{
     error::Result,
     service::{Context, delivery::LeaderEngine},
 };
 
-served_by_leader! { MessageService;
-    list_saved_messages(pb::ListSavedMessagesRequest) => list;
-    save_message(pb::SaveMessageRequest) => save;
-    delete_saved_message(pb::DeleteSavedMessageRequest) => delete;
+rpc_table! { MessageService for Context;
+    quorum list_saved_messages(pb::ListSavedMessagesRequest) => list;
+    quorum save_message(pb::SaveMessageRequest) => save;
+    quorum delete_saved_message(pb::DeleteSavedMessageRequest) => delete;
 }
 
 async fn list(

@@ -9,7 +9,7 @@ use tagma_proto::pb::delivery::v1::{
     self as pb, delivery_policy_service_server::DeliveryPolicyService,
 };
 
-use super::super::leader_calls::served_by_leader;
+use super::super::rpc_table::rpc_table;
 use crate::{
     error::{Error, Result},
     service::{
@@ -20,12 +20,12 @@ use crate::{
     },
 };
 
-served_by_leader! { DeliveryPolicyService;
-    get_delivery_policy(pb::GetDeliveryPolicyRequest) => get;
-    set_delivery_policy(pb::SetDeliveryPolicyRequest) => set;
-    list_consent_columns(pb::ListConsentColumnsRequest) => list_columns;
-    set_consent_column(pb::SetConsentColumnRequest) => set_column;
-    record_held_refusals(pb::RecordHeldRefusalsRequest) => record_held;
+rpc_table! { DeliveryPolicyService for Context;
+    quorum get_delivery_policy(pb::GetDeliveryPolicyRequest) => get;
+    quorum set_delivery_policy(pb::SetDeliveryPolicyRequest) => set;
+    quorum list_consent_columns(pb::ListConsentColumnsRequest) => list_columns;
+    quorum set_consent_column(pb::SetConsentColumnRequest) => set_column;
+    quorum record_held_refusals(pb::RecordHeldRefusalsRequest) => record_held;
 }
 
 async fn get(

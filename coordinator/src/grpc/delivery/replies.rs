@@ -4,16 +4,16 @@ use tagma_channels::TextReply;
 use tagma_delivery::channel::{ReplyDecision, ReplyQuery, ReplyViewer};
 use tagma_proto::pb::delivery::v1::{self as pb, reply_service_server::ReplyService};
 
-use super::{super::leader_calls::served_by_leader, leader::person};
+use super::{super::rpc_table::rpc_table, leader::person};
 use crate::{
     error::Result,
     service::{Context, delivery::LeaderEngine},
 };
 
-served_by_leader! { ReplyService;
-    list_replies(pb::ListRepliesRequest) => list;
-    decide_reply(pb::DecideReplyRequest) => decide;
-    record_reply(pb::RecordReplyRequest) => record;
+rpc_table! { ReplyService for Context;
+    quorum list_replies(pb::ListRepliesRequest) => list;
+    quorum decide_reply(pb::DecideReplyRequest) => decide;
+    quorum record_reply(pb::RecordReplyRequest) => record;
 }
 
 fn viewer(context: &Context) -> ReplyViewer {

@@ -9,11 +9,11 @@ use crate::{
         catalog::parse_name,
         convert::{invalid, status},
     },
-    service::{EffectSubject, LoadFigure, QualityService},
+    service::{Context, EffectSubject, LoadFigure, QualityService},
 };
 
 pub(super) async fn get_load_effect(
-    service: &QualityService,
+    context: &Context,
     request: GetLoadEffectRequest,
 ) -> Result<GetLoadEffectResponse, Status> {
     let table = parse_name(&request.table)?;
@@ -29,6 +29,7 @@ pub(super) async fn get_load_effect(
         return Err(invalid("set either `loads` or `rows_ipc`, not both"));
     };
     let at_least = request.at_least.map(LogIndex);
+    let service = QualityService::new(context.clone());
     let figures = service.load_effect(&table, subject, at_least).await;
     let figures = figures.map_err(status)?.iter().map(figure).collect();
     Ok(GetLoadEffectResponse { figures })
