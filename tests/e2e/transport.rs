@@ -1,4 +1,4 @@
-//! TLS, mutual TLS, request ids, traces and the forms of error details.
+//! TLS, mutual TLS, request ids, traces and error details.
 
 mod client_port;
 mod collector;

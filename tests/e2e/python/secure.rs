@@ -1,4 +1,4 @@
-//! The Python package against a server with TLS, authentication and standard error details.
+//! The Python package against a server with TLS and authentication.
 
 use std::fs;
 
@@ -36,7 +36,7 @@ fn python_connects_with_tls_and_a_token_and_explains_each_failure() -> Result<()
     fs::write(path("table.yaml"), TABLE)?;
     let mut flags = ca.issue("server")?.client_port_flags();
     flags.push(format!("--admin-token-file={}", path("admin.token")));
-    flags.extend(["--auth", "--error-details=standard"].map(str::to_owned));
+    flags.push("--auth".to_owned());
     let server = Server::launch_with(&Vec::from_iter(flags.iter().map(String::as_str)), None)?;
     let url = server.client().endpoint().replace("http://", "https://");
     let admin = |command: &[&str]| {

@@ -90,7 +90,7 @@ fn check_traces(cluster: &Cluster, collector: &Collector, runtime: &Runtime) -> 
     assert_eq!(found.iter().filter(has_id).count(), 2, "on both nodes");
     assert!(collector.has_seen("tagma-worker") && !collector.has_seen("Atlantis"));
 
-    // One of the two forwards the call. The leader's error arrives in the standard form.
+    // One of the two forwards the call. The leader's error arrives as a `google.rpc.Status`.
     for (trace, url) in (2..).zip(&cluster.client_urls) {
         let mut tags = TagServiceClient::new(cluster.client_ca.channel(url)?);
         let delete = DeleteRequest {
@@ -214,8 +214,7 @@ impl Cluster {
             let (id, own, advertised) = (index + 1, internal[index], &urls[index]);
             let words = format!(
                 "coordinator --id {id} --listen {listen} --internal-listen {own} --advertise \
-                 {advertised} --peers 1={first},2={second} --shards {SHARDS} \
-                 --error-details standard"
+                 {advertised} --peers 1={first},2={second} --shards {SHARDS}"
             );
             programs.push(program(&format!("c{id}"), words, &flags));
         }

@@ -1,7 +1,7 @@
 """What a server, or the way to it, says when a call fails.
 
-Owns how errors travel: `ErrorDetail` in the trailer `grpc-status-details-bin`, either bare or
-inside a `google.rpc.Status`.
+Owns how errors travel: `ErrorDetail` in the trailer `grpc-status-details-bin`, inside a
+`google.rpc.Status`. Servers up to 0.5.0 send it bare.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 //!
 //! - [`ServerTls`] holds a server's certificate and reloads it; [`TlsIncoming`] accepts with it.
 //! - [`Dialer`] opens connections, for clients and between nodes.
-//! - [`ObservedRoutes`] adds request ids, metrics, spans and the form of error details.
+//! - [`ObservedRoutes`] adds request ids, metrics, spans and standard error details.
 //! - [`spawn_server`] serves them on a listener.
 //! - [`TraceExporter`] sends spans to an OpenTelemetry collector.
 //!
@@ -27,7 +27,7 @@ mod testing;
 mod tls;
 mod trace;
 
-pub use self::call::{CallSettings, ErrorDetailsForm, ObservedRoutes};
+pub use self::call::{CallSettings, ObservedRoutes};
 pub use self::connect_failure::ConnectFailure;
 pub use self::dial::Dialer;
 pub use self::server::spawn_server;

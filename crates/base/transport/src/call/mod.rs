@@ -1,4 +1,4 @@
-//! The layer around every served call: request id, metrics, span, and the form of error details.
+//! The layer around every served call: request id, metrics, span, and error details.
 
 mod error_format;
 mod methods;
@@ -7,6 +7,5 @@ mod served_call;
 #[cfg(test)]
 mod tests;
 
-pub use self::error_format::ErrorDetailsForm;
 pub(crate) use self::error_format::ErrorFormat;
 pub use self::observed::{CallSettings, ObservedRoutes};

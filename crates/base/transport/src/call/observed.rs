@@ -15,13 +15,11 @@ use http_body::{Frame, SizeHint};
 use tonic::{Code, Status, body::Body, service::Routes};
 use tower::Service;
 
-use super::{ErrorDetailsForm, methods::Methods, served_call::ServedCall};
+use super::{methods::Methods, served_call::ServedCall};
 
 /// How a listener treats its calls.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct CallSettings {
-    /// The form of error details for clients that do not choose one.
-    pub error_details: ErrorDetailsForm,
     /// Whether to omit the leader's address from errors, because clients cannot reach it.
     pub hides_leader_address: bool,
     /// Whether errors must fit in trailers that cross a network, whose size clients limit.
@@ -30,7 +28,7 @@ pub struct CallSettings {
     pub trace_sample: Option<f64>,
 }
 
-/// Routes whose calls get a request id, metrics, a span and error details in the client's form.
+/// Routes whose calls get a request id, metrics, a span and standard error details.
 #[derive(Clone)]
 pub struct ObservedRoutes {
     routes: Routes,

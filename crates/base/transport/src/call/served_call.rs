@@ -50,7 +50,6 @@ impl ServedCall {
         };
         context.clone().write_to(request.headers_mut());
         let error_format = ErrorFormat {
-            form: settings.error_details.for_request(request),
             hides_leader_address: settings.hides_leader_address,
             shortens_message: settings.shortens_errors,
         };
@@ -84,7 +83,7 @@ impl ServedCall {
         }
     }
 
-    /// Ends the call with the status in `trailers`, and brings its details into the client's form.
+    /// Ends the call with the status in `trailers`, and rewrites its error for the client.
     pub(super) fn end_with_trailers(self, trailers: &mut HeaderMap) {
         self.error_format.rewrite(trailers);
         let status = trailers.get("grpc-status");

@@ -1,4 +1,4 @@
-//! Request ids, error forms and metrics, through the whole layer.
+//! Request ids, error details and metrics, through the whole layer.
 
 use std::{future::poll_fn, pin::Pin};
 
@@ -90,32 +90,13 @@ fn a_request_id_is_kept_only_if_it_is_safe_to_log() {
 }
 
 #[test]
-fn each_client_gets_the_form_that_it_can_read() {
-    use ErrorDetailsForm::{Legacy, Standard};
-    let go = ("user-agent", "grpcurl/1.9 grpc-go/1.61.0");
-    let cases: [(_, &[(&str, &str)], _); 6] = [
-        (Legacy, &[("user-agent", "grpc-python/1.80")], Legacy),
-        (Legacy, &[go], Standard),
-        (Legacy, &[("tagma-error-details", "standard")], Standard),
-        (Standard, &[], Standard),
-        (Standard, &[("tagma-error-details", "legacy")], Legacy),
-        (Legacy, &[go, ("tagma-error-details", "legacy")], Legacy),
-    ];
-    for (error_details, headers, expected) in cases {
-        let settings = CallSettings {
-            error_details,
-            ..CallSettings::default()
-        };
-        for path in [COUNT, MEMBERS] {
-            let trailers = finish(start(settings, request(path, headers)));
-            let status = Status::from_header_map(&trailers).expect("a status");
-            assert_eq!(from_status(&status), not_leader());
-            let is_legacy = ErrorDetail::decode(status.details()).is_ok();
-            assert_eq!(is_legacy, expected == Legacy, "{path} {headers:?}");
-        }
+fn error_details_are_in_a_google_rpc_status() {
+    for path in [COUNT, MEMBERS] {
+        let trailers = finish(start(CallSettings::default(), request(path, &[])));
+        let status = Status::from_header_map(&trailers).expect("a status");
+        assert_eq!(from_status(&status), not_leader());
+        assert!(ErrorDetail::decode(status.details()).is_err(), "{path}");
     }
-    let flight = request("/arrow.flight.protocol.FlightService/DoGet", &[]);
-    assert_eq!(Legacy.for_request(&flight), Standard);
 }
 
 #[test]

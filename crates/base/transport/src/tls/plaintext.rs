@@ -10,7 +10,7 @@ use tagma_proto::{RemoteError, to_status};
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 use tonic::{body::Body, transport::Server};
 
-use crate::call::{ErrorDetailsForm, ErrorFormat};
+use crate::call::ErrorFormat;
 
 /// The first byte of the HTTP/2 connection preface. A TLS handshake starts with 0x16.
 pub(super) const PREFACE_START: u8 = b'P';
@@ -30,18 +30,13 @@ pub(super) async fn reject_http1(mut socket: TcpStream) -> io::Result<()> {
 
 /// Rejects every call on the connection, in the background.
 pub(super) async fn reject(socket: TcpStream) {
-    let service = tower::service_fn(|request: http::Request<Body>| {
+    let service = tower::service_fn(|_: http::Request<Body>| {
         let status = to_status(&RemoteError::new(
             ErrorKind::Invalid,
             "this port requires TLS: use an https:// endpoint".to_owned(),
         ));
         let mut response = status.into_http::<Body>();
-        let format = ErrorFormat {
-            form: ErrorDetailsForm::Legacy.for_request(&request),
-            hides_leader_address: false,
-            shortens_message: false,
-        };
-        format.rewrite(response.headers_mut());
+        ErrorFormat::default().rewrite(response.headers_mut());
         ready(Ok::<_, Infallible>(response))
     });
     let server = Server::builder()

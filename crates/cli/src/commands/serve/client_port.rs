@@ -1,4 +1,4 @@
-//! The port that clients connect to: its TLS, authentication, error format and slow-query log.
+//! The port that clients connect to: its TLS, authentication and slow-query log.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -7,7 +7,7 @@ use tagma_client::Failure;
 use super::{
     auth::AuthArgs,
     exposure::{ExposureArgs, is_exposed},
-    grpc::{ErrorDetailsArgs, Listener},
+    grpc::Listener,
     http_port::{HttpPort, HttpPortArgs},
     postgres_port::{PostgresPort, PostgresPortArgs},
     tls::ClientTlsArgs,
@@ -23,8 +23,6 @@ pub(super) struct ClientPortArgs {
     slow_query: Duration,
     #[command(flatten)]
     pub(super) exposure: ExposureArgs,
-    #[command(flatten)]
-    error_details: ErrorDetailsArgs,
     #[command(flatten)]
     tls: ClientTlsArgs,
     #[command(flatten)]
@@ -82,8 +80,7 @@ impl ClientPortArgs {
                  set --tls-cert and --tls-key"
             );
         }
-        let listener = listener.with_tls(self.tls.load()?).with_stream_limit();
-        Ok(listener.with_error_details(&self.error_details))
+        Ok(listener.with_tls(self.tls.load()?).with_stream_limit())
     }
 
     /// Binds the PostgreSQL port if it is on, with the same TLS and authentication as `grpc`.

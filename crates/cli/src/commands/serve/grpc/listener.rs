@@ -14,7 +14,7 @@ use tonic::transport::{
     server::{Connected, TcpConnectInfo, TcpIncoming},
 };
 
-use super::{super::telemetry::Telemetry, ErrorDetailsArgs, Health};
+use super::{super::telemetry::Telemetry, Health};
 
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
@@ -77,12 +77,6 @@ impl Listener {
     /// carries the calls of many clients.
     pub(in super::super) fn with_stream_limit(mut self) -> Self {
         self.streams_max = Some(CLIENT_STREAMS_MAX);
-        self
-    }
-
-    /// Sets the default form of error details.
-    pub(in super::super) fn with_error_details(mut self, args: &ErrorDetailsArgs) -> Self {
-        self.calls.error_details = args.form();
         self
     }
 

@@ -16,9 +16,7 @@ export const file_tagma_common_v1_error: GenFile = /*@__PURE__*/
 
 /**
  * Structured detail attached to every Tagma error. The `grpc-status-details-bin` trailer contains
- * this message directly or, in the standard form, a `google.rpc.Status` with this message in its
- * details. grpc-go and Flight SQL clients get the standard form; other clients choose with the
- * header `tagma-error-details: standard` or `legacy`.
+ * a `google.rpc.Status` with this message in its details.
  *
  * @generated from message tagma.common.v1.ErrorDetail
  */
