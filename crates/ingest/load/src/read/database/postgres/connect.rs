@@ -9,9 +9,8 @@ use tokio_postgres::{
     Client, Config, Error, SimpleQueryMessage,
     config::{Host, SslMode},
 };
-use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::{password, tls::TlsSettings};
+use super::{password, tls::TlsSettings, tls_stream::Handshake};
 use crate::read::database::{
     address::timed_out,
     settings::{Secrets, Settings},
@@ -92,14 +91,14 @@ impl Connector {
     }
 
     pub(super) async fn connect(&self) -> Result<Client, Failure> {
-        let tls = self.tls.handshake()?;
+        let handshake = self.tls.handshake()?;
         let kind = self.session_kind;
         let message = format!("no host matches target_session_attrs={kind}");
         let mut failure = Failure::local(ErrorKind::Unavailable, message);
         let mut fallback = None;
         for config in &self.hosts {
             let attempt = async {
-                let client = self.connect_to(config, &tls).await?;
+                let client = self.connect_to(config, &handshake).await?;
                 Ok::<_, Failure>((is_of_kind(&client, kind).await?, client))
             };
             match tokio::time::timeout(self.timeout, attempt).await {
@@ -112,16 +111,15 @@ impl Connector {
         fallback.filter(|_| kind == "prefer-standby").ok_or(failure)
     }
 
-    async fn connect_to(
-        &self,
-        config: &Config,
-        tls: &MakeRustlsConnect,
-    ) -> Result<Client, Failure> {
+    async fn connect_to(&self, config: &Config, handshake: &Handshake) -> Result<Client, Failure> {
         if matches!(config.get_hosts(), [Host::Unix(_)]) && config.get_hostaddrs().is_empty() {
-            return open(config, SslMode::Disable, tls).await;
+            return open(config, SslMode::Disable, handshake).await;
         }
-        match (open(config, self.tls.mode, tls).await, self.tls.fallback) {
-            (Err(first), Some(mode)) => open(config, mode, tls).await.or(Err(first)),
+        match (
+            open(config, self.tls.mode, handshake).await,
+            self.tls.fallback,
+        ) {
+            (Err(first), Some(mode)) => open(config, mode, handshake).await.or(Err(first)),
             (outcome, _) => outcome,
         }
     }
@@ -151,10 +149,10 @@ fn driver_config(settings: &mut Settings) -> Result<Config, Failure> {
     text.parse().map_err(failed)
 }
 
-async fn open(config: &Config, mode: SslMode, tls: &MakeRustlsConnect) -> Result<Client, Failure> {
+async fn open(config: &Config, mode: SslMode, handshake: &Handshake) -> Result<Client, Failure> {
     let mut config = config.clone();
     config.ssl_mode(mode);
-    let (client, connection) = config.connect(tls.clone()).await.map_err(failed)?;
+    let (client, connection) = config.connect(handshake.clone()).await.map_err(failed)?;
     // The task ends with the client, which also receives its errors.
     tokio::spawn(connection);
     Ok(client)

@@ -7,6 +7,7 @@ mod environment;
 mod password;
 mod session;
 mod tls;
+mod tls_stream;
 mod verifier;
 
 pub(super) use self::connect::Connector;

@@ -11,9 +11,8 @@ use rustls::{
 };
 use tagma_client::Failure;
 use tokio_postgres::config::SslMode;
-use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::verifier::Verifier;
+use super::{tls_stream::Handshake, verifier::Verifier};
 use crate::read::database::{
     settings::{Secrets, Settings},
     trust::{Verification, certificates, identity},
@@ -100,7 +99,7 @@ impl TlsSettings {
         })
     }
 
-    pub(super) fn handshake(&self) -> Result<MakeRustlsConnect, Failure> {
+    pub(super) fn handshake(&self) -> Result<Handshake, Failure> {
         let verifier = Verifier::new(self.verification, self.roots.clone());
         #[expect(deprecated, reason = "object_store requires ring")]
         let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -115,6 +114,6 @@ impl TlsSettings {
         };
         config.enable_sni = self.sends_name;
         config.alpn_protocols = vec![b"postgresql".to_vec()];
-        Ok(MakeRustlsConnect::new(config))
+        Ok(Handshake::new(config))
     }
 }
