@@ -7,8 +7,8 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::{
     ErrorKind,
     catalog::{
-        Catalog, Command, Expected, KEY_FILES_LEVEL, KEYS_PREFIX, KEYS_REVISION_KEY, KeyHeader,
-        ObjectChange, ObjectRef, RecordAction, RecordChange,
+        Catalog, Command, Expected, KEYS_PREFIX, KEYS_REVISION_KEY, KeyHeader, ObjectChange,
+        ObjectRef, RecordAction, RecordChange,
     },
     schema::Name,
 };
@@ -33,9 +33,6 @@ impl KeyPublisher<'_> {
     /// Publishes the sequencer's new checkpoints, withdraws outdated ones, and drops expired keys.
     pub(crate) async fn advance(self) -> Result<()> {
         let _publishing = self.files.publishing.lock().await;
-        if self.raft.catalog().level < KEY_FILES_LEVEL {
-            return Ok(());
-        }
         let mut outcome = Ok(());
         let latest = self.files.latest.lock().clone();
         for (table, checkpoint) in &latest {
@@ -82,7 +79,7 @@ impl KeyPublisher<'_> {
                 self.withdraw(&published.table).await?;
             }
         }
-        if catalog.level >= KEY_FILES_LEVEL && !self.store.list("keys").await?.is_empty() {
+        if !self.store.list("keys").await?.is_empty() {
             // A new revision lets garbage collection delete abandoned uploads.
             self.commit(&self.raft.catalog(), None).await?;
         }

@@ -12,7 +12,7 @@ use std::{
 };
 
 use futures::future::{Either, select};
-use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId, catalog::GOVERNANCE_LEVEL};
+use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId};
 use tokio::time::timeout;
 
 use crate::{
@@ -74,11 +74,10 @@ impl Holders {
         Some(groups.into_values().collect())
     }
 
-    /// The workers for distributed SQL at an index; `None` unless there are several, and the
-    /// feature level shows that all of them support it.
+    /// The workers for distributed SQL at an index; `None` unless there are several.
     pub(super) fn exchange_groups(&self, index: LogIndex) -> Option<Vec<Group>> {
         let groups = self.groups(&self.shards(index), index, &BTreeSet::new())?;
-        (groups.len() > 1 && self.raft.catalog().level >= GOVERNANCE_LEVEL).then_some(groups)
+        (groups.len() > 1).then_some(groups)
     }
 
     /// See [`super::last_removal`].

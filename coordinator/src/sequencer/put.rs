@@ -1,6 +1,6 @@
 //! Stores a staged entry's journal object, while the sequencer builds the next one.
 
-use tagma_core::{ErrorKind, catalog::COMPRESSED_JOURNAL_LEVEL};
+use tagma_core::ErrorKind;
 use tagma_journal::{JournalObject, ObjectLayout};
 use tagma_store::{Store, crash_point};
 
@@ -9,8 +9,8 @@ use crate::{
     journal::JournalCache,
 };
 
-/// Stores and caches an object, compressed if the log's feature `level` allows it. Returns the
-/// layout that its entry must refer to.
+/// Stores and caches an object, compressed if that is worthwhile. Returns the layout that its entry
+/// must refer to.
 ///
 /// # Errors
 /// If the object cannot be stored.
@@ -18,10 +18,9 @@ pub(super) async fn put_object(
     store: &Store,
     cache: &JournalCache,
     plain: JournalObject,
-    level: u32,
 ) -> Result<ObjectLayout> {
     let mut stored = plain.clone();
-    if level >= COMPRESSED_JOURNAL_LEVEL && stored.is_compressible() {
+    if stored.is_compressible() {
         let compressed = tokio::task::spawn_blocking(move || stored.compressed()).await;
         stored = compressed.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
     }
@@ -42,7 +41,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn objects_are_compressed_from_their_level_and_read_the_same_everywhere() {
+    async fn objects_are_compressed_and_read_the_same_everywhere() {
         let folder = tempfile::tempdir().expect("a directory");
         let store = Store::open_local(folder.path()).expect("a store");
         let contents = [b"rows".repeat(9_000), b"few".to_vec(), b"layer".to_vec()];
@@ -51,36 +50,30 @@ mod tests {
             (shard(1), contents[0].clone()),
             (shard(3), contents[1].clone()),
         ];
-        for level in [COMPRESSED_JOURNAL_LEVEL - 1, COMPRESSED_JOURNAL_LEVEL] {
-            let plain = JournalObject::of_sections((Term(1), 1), &shards, &contents[2]);
-            let leader = JournalCache::new(store.clone());
-            let layout = put_object(&store, &leader, plain.clone(), level).await;
-            let layout = layout.expect("stored");
-            let key = layout.object.key.clone();
-            let stored = store.read(&key).await.expect("readable");
-            // A backup verifies the object in the same way.
-            let whole = tagma_store::verify_object(&stored, &key).expect("intact");
-            assert_eq!(
-                (whole.bytes, whole.nonce),
-                (layout.object.bytes, layout.nonce)
-            );
-            if level < COMPRESSED_JOURNAL_LEVEL {
-                assert_eq!(stored, plain.bytes);
-            } else {
-                assert!(stored.len() < 1_000, "{}", stored.len());
-            }
-            let entry = JournalRef {
-                object: layout.object,
-                nonce: layout.nonce.0,
-                sections: layout.sections,
-                identity: layout.identity,
-                stamp: 0,
-                brings_rows_only: true,
-            };
-            assert_sections(&JournalCache::new(store.clone()), &entry, &contents).await;
-            store.delete(&key).await.expect("deleted");
-            assert_sections(&leader, &entry, &contents).await;
-        }
+        let plain = JournalObject::of_sections((Term(1), 1), &shards, &contents[2]);
+        let leader = JournalCache::new(store.clone());
+        let layout = put_object(&store, &leader, plain).await;
+        let layout = layout.expect("stored");
+        let key = layout.object.key.clone();
+        let stored = store.read(&key).await.expect("readable");
+        // A backup verifies the object in the same way.
+        let whole = tagma_store::verify_object(&stored, &key).expect("intact");
+        assert_eq!(
+            (whole.bytes, whole.nonce),
+            (layout.object.bytes, layout.nonce)
+        );
+        assert!(stored.len() < 1_000, "{}", stored.len());
+        let entry = JournalRef {
+            object: layout.object,
+            nonce: layout.nonce.0,
+            sections: layout.sections,
+            identity: layout.identity,
+            stamp: 0,
+            brings_rows_only: true,
+        };
+        assert_sections(&JournalCache::new(store.clone()), &entry, &contents).await;
+        store.delete(&key).await.expect("deleted");
+        assert_sections(&leader, &entry, &contents).await;
     }
 
     async fn assert_sections(cache: &JournalCache, entry: &JournalRef, contents: &[Vec<u8>]) {

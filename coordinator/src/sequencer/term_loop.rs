@@ -432,9 +432,7 @@ impl<'a> TermLoop<'a> {
         waiting: Waiting,
     ) {
         let (store, journal) = (self.sequencer.store.clone(), self.sequencer.journal.clone());
-        let level = self.sequencer.raft.catalog().level;
-        let put =
-            tokio::spawn(async move { put_object(&store, &journal, object.await?, level).await });
+        let put = tokio::spawn(async move { put_object(&store, &journal, object.await?).await });
         self.in_flight.push_back(InFlight {
             chain: self.chain,
             waiting,

@@ -4,7 +4,7 @@ use std::{ops::Deref, sync::Arc, time::Duration};
 
 use tagma_core::{
     ErrorKind, LogIndex, Term,
-    catalog::{Catalog, ClusterInfo},
+    catalog::{Catalog, ClusterInfo, MIN_SERVING_LEVEL},
     message,
 };
 use tagma_load::upload::Uploads;
@@ -183,8 +183,30 @@ impl Context {
         leads(self.raft.leadership()).await;
     }
 
-    /// Waits briefly for the cluster to reach feature level `level`, as a new cluster does within
-    /// moments. If it does not, the later proposal fails with the reason.
+    /// Waits briefly for [`MIN_SERVING_LEVEL`]. Every request must pass this check, except those
+    /// that manage the cluster: an operator may have to remove a node before the level can rise.
+    ///
+    /// # Errors
+    /// Unavailable.
+    pub(crate) async fn await_serving_level(&self) -> Result<()> {
+        let is_serving = || self.catalog().level >= MIN_SERVING_LEVEL;
+        if !is_serving() {
+            self.reaches(MIN_SERVING_LEVEL).await;
+        }
+        if is_serving() {
+            return Ok(());
+        }
+        self.in_touch()?;
+        let message = message!(
+            "starting",
+            "the cluster serves requests only after every node has reported its version: start, \
+             upgrade or remove the others; see `tagma cluster status`"
+        );
+        Err(Error::new(ErrorKind::Unavailable, message))
+    }
+
+    /// Waits briefly for the cluster to reach feature level `level`, as it does moments after a
+    /// start. If it does not, the later proposal fails with the reason.
     pub(super) async fn reaches(&self, level: u32) {
         let mut applied = self.raft.applied();
         let risen =

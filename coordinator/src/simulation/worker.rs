@@ -79,7 +79,7 @@ pub(super) async fn work(client: Client) {
 }
 
 async fn register(context: Context, worker: WorkerRegistration) -> Option<NodeId> {
-    // A new cluster supports zones only after it has raised its feature level.
+    // Without workers, the feature level rises in one step.
     if context.catalog().level == 0 {
         return None;
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use tagma_core::catalog::{ADDED_SHARDS_LEVEL, Catalog};
+use tagma_core::catalog::Catalog;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -23,10 +23,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 pub(super) async fn run(job: &Job, mut configured: Option<u16>) {
     loop {
         let flag = configured.unwrap_or(0);
-        let is_due = |catalog: &Catalog| {
-            catalog.level >= ADDED_SHARDS_LEVEL
-                && catalog.declared_shards.max(flag) > catalog.shard_count()
-        };
+        let is_due = |catalog: &Catalog| catalog.declared_shards.max(flag) > catalog.shard_count();
         let work = async {
             let catalog = job.context.catalog();
             if flag > catalog.shard_count() + catalog.pending_shards() {

@@ -1,5 +1,5 @@
-//! The list of the leader's jobs. A job waits for free disk space, and for a restored cluster's
-//! erasure replay; comments give the reason for each exemption.
+//! The list of the leader's jobs. A job waits for the feature level, for free disk space, and for a
+//! restored cluster's erasure replay; comments give the reason for each exemption.
 
 use std::time::Duration;
 
@@ -27,8 +27,9 @@ const MINUTE: Duration = Duration::from_secs(60);
 pub(crate) fn cluster_jobs(worker_warmup: Duration) -> [LeaderJob; 2] {
     let members = LeaderJob::new("membership", members::run);
     let placement = LeaderJob::new("placement", move |job| placement::run(job, worker_warmup));
+    let jobs = [members, placement].map(|job| job.essential().at_any_level());
     // Placement would mistake a longer backoff for a stall of the process.
-    [members, placement].map(|job| job.essential().with_backoff(SECOND / 5, SECOND / 5))
+    jobs.map(|job| job.with_backoff(SECOND / 5, SECOND / 5))
 }
 
 /// All jobs. `connect` returns an in-process connection that acts with the given context.

@@ -6,7 +6,9 @@
 
 use std::time::Duration;
 
-use tagma_core::catalog::{Catalog, Command, MemberStep, Membership};
+use tagma_core::catalog::{
+    Catalog, Command, MIN_SERVING_LEVEL, MemberStep, Membership, is_level_of_earlier_release,
+};
 use tokio::time::sleep;
 use tracing::info;
 
@@ -44,7 +46,7 @@ async fn step(context: &Context) -> Result<()> {
     let level_max = if context.raft.is_level_held() {
         catalog.level
     } else {
-        context.served.worker_level(&catalog)
+        next_level_max(&catalog).min(context.served.worker_level(&catalog))
     };
     match next_entry(&catalog, &members, level_max) {
         Some(Command::RaiseLevel { level }) => {
@@ -112,6 +114,18 @@ async fn take(context: &Context, command: Command) -> Result<()> {
     Ok(())
 }
 
+/// The highest level to which the log may rise in one step. The log of an earlier release stops at
+/// [`MIN_SERVING_LEVEL`], where an operator can hold it, and where the jobs that review the upgrade
+/// start. A new cluster skips that level.
+fn next_level_max(catalog: &Catalog) -> u32 {
+    let is_new = catalog.tables.is_empty() && !is_level_of_earlier_release(catalog.level);
+    if is_new || catalog.level >= MIN_SERVING_LEVEL {
+        u32::MAX
+    } else {
+        MIN_SERVING_LEVEL
+    }
+}
+
 /// The next command that records what members have reported: first the feature level that all of
 /// them support, up to `level_max`, and then the incarnation of each one's data directory.
 fn next_entry(catalog: &Catalog, members: &[MemberState], level_max: u32) -> Option<Command> {
@@ -142,7 +156,7 @@ mod tests {
     use tagma_core::catalog::Coordinator;
 
     use super::*;
-    use crate::raft::Introduction;
+    use crate::{raft::Introduction, testing::Alone};
 
     /// Members with their reported (feature level, incarnation); `None`: not reported.
     fn members(told: &[Option<(u32, u64)>]) -> Vec<MemberState> {
@@ -185,6 +199,24 @@ mod tests {
             "a worker is older"
         );
         assert_eq!(next_entry(&catalog, &newest, 4), raise(4));
+    }
+
+    #[test]
+    fn only_the_log_of_an_earlier_release_stops_at_the_serving_level() {
+        let stops = |level, has_table| {
+            let mut catalog = Catalog {
+                level,
+                ..Catalog::default()
+            };
+            if has_table {
+                let name = Alone::name("orders");
+                catalog.tables.insert(name, Default::default());
+            }
+            next_level_max(&catalog) == MIN_SERVING_LEVEL
+        };
+        assert!(!stops(0, false) && !stops(3, false), "a new cluster");
+        assert!(stops(0, true) && stops(3, true) && stops(7, false));
+        assert!(!stops(MIN_SERVING_LEVEL, true));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tagma_core::catalog::GOVERNANCE_LEVEL;
+use tagma_core::catalog::MIN_SERVING_LEVEL;
 use tagma_tag_health::store_tag_usage;
 use tokio::{
     task::{JoinSet, spawn_blocking},
@@ -123,7 +123,7 @@ async fn scrub_raft_files(context: Context, stop: CancellationToken) {
 async fn store_usage_at_shutdown(context: Context, stop: CancellationToken) {
     stop.cancelled().await;
     let term = context.raft.leadership().borrow().led_term();
-    if term.is_some() && context.catalog().level >= GOVERNANCE_LEVEL {
+    if term.is_some() && context.catalog().level >= MIN_SERVING_LEVEL {
         let _best_effort = timeout(SECOND, store_tag_usage(&NodeHost::new(context.clone()))).await;
         let _best_effort = timeout(2 * SECOND, archive::sync(&context)).await;
     }

@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use tagma_core::{
-    ErrorKind,
-    catalog::{Command, GOVERNANCE_LEVEL},
-};
+use tagma_core::{ErrorKind, catalog::Command};
 use tagma_insight::history::{self, is_snapshot_due};
 use tagma_macros::boxed;
 use tagma_tag_health::alert_tag_owners;
@@ -88,7 +85,7 @@ pub(super) async fn record_trends(context: &Context) -> Result<()> {
 pub(super) async fn store_tag_scores(context: &Context) -> Result<()> {
     // Each round measures for a limited time: continue while that makes progress.
     let mut unmeasured = usize::MAX;
-    while unmeasured > 0 && context.catalog().level >= GOVERNANCE_LEVEL {
+    while unmeasured > 0 {
         let left = store_tag_health(context).await?;
         if left >= unmeasured {
             break;
@@ -101,7 +98,7 @@ pub(super) async fn store_tag_scores(context: &Context) -> Result<()> {
 /// Alerts the owners of tags that have problems.
 #[boxed]
 pub(super) async fn send_tag_alerts(context: &Context) -> Result<()> {
-    if context.catalog().level < GOVERNANCE_LEVEL || context.catalog().records.is_empty() {
+    if context.catalog().records.is_empty() {
         return Ok(());
     }
     let failures = alert_tag_owners(&NodeHost::new(context.clone())).await?;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tagma_core::catalog::{Catalog, Command, Placer, ShardPlacement};
+use tagma_core::catalog::{Command, Placer};
 use tokio::time::Instant;
 use tracing::info;
 
@@ -72,70 +72,12 @@ async fn place(
     joined.lock().withhold(&catalog, &mut seen, warmup, now);
     let mut placements = placer.place(&catalog, &seen);
     placements.truncate(SHARDS_PER_ENTRY);
-    let shards = placements.len();
-    let Some(command) = entry(&catalog, placements) else {
+    if placements.is_empty() {
         return Ok(());
-    };
+    }
+    let shards = placements.len();
     let workers = seen.live.len();
     info!(shards, workers, "assigning shards to workers");
-    propose_accepted(&context.raft, command, None).await?;
+    propose_accepted(&context.raft, Command::PlaceShards { placements }, None).await?;
     Ok(())
-}
-
-/// The command that applies `placements`, if any. While the feature level is too low for
-/// `PlaceShards`, as in a new cluster or during an upgrade, only changes of owners are applied, so
-/// that shards without a live owner still get one.
-fn entry(catalog: &Catalog, placements: Vec<ShardPlacement>) -> Option<Command> {
-    if placements.is_empty() {
-        return None;
-    }
-    let owners = placements.iter().filter_map(|placement| {
-        let now = catalog.shards.get(&placement.shard)?;
-        let is_new = now.owner != Some(placement.owner);
-        is_new.then_some((placement.shard, placement.owner, now.epoch))
-    });
-    let owners: Vec<_> = owners.collect();
-    let place = Command::PlaceShards { placements };
-    if place.level() <= catalog.level {
-        return Some(place);
-    }
-    (!owners.is_empty()).then_some(Command::AssignShards { owners })
-}
-
-#[cfg(test)]
-mod tests {
-    use tagma_core::{
-        LogIndex, NodeId, ShardEpoch, ShardId,
-        catalog::{Assignment, FEATURE_LEVEL},
-    };
-
-    use super::*;
-
-    #[test]
-    fn shards_get_an_owner_where_a_coordinator_does_not_know_placements() {
-        let shard = |number| ShardId::new(number).expect("a shard");
-        let mut catalog = Catalog::default();
-        catalog.shards.insert(shard(1), Assignment::default());
-        let owned = Assignment {
-            owner: Some(NodeId(1)),
-            ..Assignment::default()
-        };
-        catalog.shards.insert(shard(2), owned);
-        let placements = [1, 2].map(|number| ShardPlacement {
-            shard: shard(number),
-            owner: NodeId(1),
-            replicas: vec![NodeId(2)],
-            seen: LogIndex::ZERO,
-        });
-        let owners = vec![(shard(1), NodeId(1), ShardEpoch(0))];
-        let assign = Command::AssignShards { owners };
-        assert_eq!(entry(&catalog, placements.to_vec()), Some(assign));
-        assert_eq!(entry(&catalog, placements[1..].to_vec()), None);
-        catalog.level = FEATURE_LEVEL;
-        let placements = placements.to_vec();
-        let place = Command::PlaceShards {
-            placements: placements.clone(),
-        };
-        assert_eq!(entry(&catalog, placements), Some(place));
-    }
 }

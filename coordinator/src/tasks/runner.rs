@@ -10,7 +10,11 @@ use std::{
 };
 
 use futures::{FutureExt, future::BoxFuture};
-use tagma_core::{ErrorKind, Term, backoff::Backoff, catalog::Catalog};
+use tagma_core::{
+    ErrorKind, Term,
+    backoff::Backoff,
+    catalog::{Catalog, MIN_SERVING_LEVEL},
+};
 use tagma_store::crash::is_job_fault_injected;
 use tokio::{sync::Mutex, time::sleep};
 use tokio_util::sync::CancellationToken;
@@ -52,6 +56,7 @@ pub(crate) struct LeaderJob {
 struct JobOptions {
     name: &'static str,
     backoff: Backoff,
+    min_level: u32,
     awaits_replay: bool,
     awaits_disk_space: bool,
     is_cancel_safe: bool,
@@ -59,9 +64,9 @@ struct JobOptions {
 }
 
 impl LeaderJob {
-    /// A job that waits for a restored cluster's erasure replay, and for disk space. `run` is a
-    /// loop that does its work through [`Job::pass`]. It starts again in each term, and after a
-    /// panic.
+    /// A job that waits for [`MIN_SERVING_LEVEL`], for a restored cluster's erasure replay, and for
+    /// disk space. `run` is a loop that does its work through [`Job::pass`]. It starts again in
+    /// each term, and after a panic.
     pub(super) fn new<F>(name: &'static str, run: F) -> Self
     where
         F: Fn(&Job) -> BoxFuture<'_, ()> + Send + Sync + 'static,
@@ -69,6 +74,7 @@ impl LeaderJob {
         let options = JobOptions {
             name,
             backoff: DEFAULT_BACKOFF,
+            min_level: MIN_SERVING_LEVEL,
             awaits_replay: true,
             awaits_disk_space: true,
             is_cancel_safe: true,
@@ -104,6 +110,12 @@ impl LeaderJob {
     pub(super) fn essential(mut self) -> Self {
         self.options.awaits_replay = false;
         self.despite_low_disk()
+    }
+
+    /// Lets the job run below [`MIN_SERVING_LEVEL`].
+    pub(super) fn at_any_level(mut self) -> Self {
+        self.options.min_level = 0;
+        self
     }
 
     /// Lets a pass finish when the term ends or the coordinator stops.
@@ -229,7 +241,9 @@ impl Job {
                 ready
             };
             statuses.0.lock().entry(name).or_default().state = state;
-            if state == ready && context.catalog().cluster.is_some() {
+            let has_started = context.catalog().cluster.is_some()
+                && context.catalog().level >= self.options.min_level;
+            if state == ready && has_started {
                 return;
             }
             sleep(PRECONDITION_INTERVAL).await;

@@ -19,7 +19,7 @@ fn check_send(runner: &mut ScriptRunner<'_>) -> Result<()> {
 }
 
 #[test]
-fn the_refusals_of_v4_hold_at_level_7_and_then_survive_an_undo() -> Result<()> {
+fn the_refusals_of_v4_hold_at_level_8_and_then_survive_an_undo() -> Result<()> {
     let mut fixtures = Fixture::all()?.into_iter();
     let Some(fixture) = fixtures.find(|fixture| fixture.directory.ends_with("v4")) else {
         return Ok(());
@@ -28,7 +28,7 @@ fn the_refusals_of_v4_hold_at_level_7_and_then_survive_an_undo() -> Result<()> {
     let flags = ["--hold-feature-level"];
     let mut runner = ScriptRunner::start(work.path(), Origin::DataDirectory, &flags)?;
     check_send(&mut runner)?;
-    assert_eq!(runner.server.client().status()?["feature_level"], 7);
+    assert_eq!(runner.server.client().status()?["feature_level"], 8);
 
     runner.run_step("tagma cluster finalize")?;
     let loads = runner.run_step("tagma load list")?;

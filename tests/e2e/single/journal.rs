@@ -5,7 +5,6 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
-use tagma_core::catalog::COMPRESSED_JOURNAL_LEVEL;
 use tagma_tests::harness::{Client, Server, wait_until};
 
 use super::clean::journal;
@@ -30,11 +29,6 @@ const CLEANUP_FLAGS: [&str; 8] = [
 fn a_compressed_journal_is_replayed_restored_and_deleted_when_idle() -> Result<()> {
     let mut server = Server::start_with(&FLAGS)?;
     let client = server.client().clone();
-    wait_until("the journal is compressed", || {
-        let level = client.status()?["feature_level"].as_u64();
-        let is_reached = level >= Some(COMPRESSED_JOURNAL_LEVEL.into());
-        Ok(is_reached.then_some(()).ok_or(format!("{level:?}")))
-    })?;
     load(&server, PEOPLE)?;
     let first = client.ask(&["count", "TRUE", "--linearizable"])?["index"].to_string();
     let mut cities = 0;

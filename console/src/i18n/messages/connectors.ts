@@ -14,7 +14,6 @@ export default {
     "{stored:number} 个联系人中有 {rows:number} 个已不在列表中，暂未删除。请检查应用的可见范围，或确认删除",
   contact_table_differs: "数据表“{table}”已存在，且字段或主键不符。请换一个表名，连接器会自动建表",
   contact_table_shared: "名称和数据表都不能与连接器“{other}”相同",
-  contact_connector_level: "所有节点升级后才能使用此类连接器",
   callback_disables_menus:
     "启用“{name}”的回调地址后，公众号后台的菜单和自动回复会失效，原服务器也不再收到消息。如需保留原服务器，请填写转发地址",
   connector_awaits_table: "在创建数据表“{table}”之前，连接器“{name}”会拒绝所有请求",
@@ -55,7 +54,6 @@ export default {
   unmatched_rows:
     "部分数据的增量字段没有更新或延迟提交，为避免重复未被导入。请为数据表指定主键后执行全量比对{remedy:omit}",
   last_comparison: "上次比对：{count} {finding}",
-  tombstones_delete_level: "所有节点升级后，才能开启“墓碑消息删除对应的行”",
   held_by_default:
     "行在数据源中已不存在，但仍计入统计。如果确已删除，请将 missing 设为 delete；如果只是归档或被筛除，请设为 keep",
   held_shared_table: "行在数据源中已不存在，但该表还有其他来源的数据，因此未删除",

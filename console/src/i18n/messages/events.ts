@@ -29,6 +29,5 @@ export default {
   events_old_worker: "有计算节点的版本还不支持事件分析，请在升级完成后重试",
   events_buyers_and_split: "按新老客分组时，不能再按列或标签分组",
   events_buyers_need_event: "“{table}”是数据表，只有业务事件才能区分新客和老客",
-  events_needs_upgrade: "新老客和整单金额需要功能级别 {level}，请在升级完成后重试",
   week_start: "每周的第一天只能是 monday 或 sunday，不能是“{text}”",
 };

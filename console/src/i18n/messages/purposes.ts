@@ -24,7 +24,6 @@ export default {
     "“{column}”出现了新的取值 {values}，且没有一行表示同意，这些客户都会被视为拒绝营销。请在营销授权中添加表示同意的取值（{command} --agrees 取值），或将表示拒绝的取值改为“拒绝”",
   service_sync: "人群同步不能设为服务通知，请改为指定用途",
   service_with_purpose: "service 是 purpose: service 的简写，两者只需填写一个",
-  purpose_needs_upgrade: "请先完成并确认升级，再指定用途",
   medium_not_applicable: "此渠道的触达方式固定为 {medium}，不能修改",
   unknown_delivery_purpose:
     "用途必须是 marketing（营销）、service（服务）或 operations（内部业务）",

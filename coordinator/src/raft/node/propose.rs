@@ -5,7 +5,7 @@ use openraft::errors::{ClientWriteError, ForwardReason, ForwardToLeader};
 use openraft::impls::ProgressResponder;
 use openraft::raft::{ClientWriteResponse, ClientWriteResult};
 use openraft::vote::leader_id_std::CommittedLeaderId;
-use tagma_core::catalog::{Command, Entry, Outcome, is_level_of_earlier_release};
+use tagma_core::catalog::{Command, Entry, FEATURE_LEVEL, MIN_SERVING_LEVEL, Outcome};
 use tagma_core::error::chain;
 use tagma_core::limits::CATALOG_ENTRY_BYTES_MAX;
 use tagma_core::{ErrorKind, LogIndex, Term};
@@ -192,7 +192,8 @@ impl RaftNode {
 
     /// Whether the feature level waits for the operator to finalize an upgrade.
     pub fn is_level_held(&self) -> bool {
-        self.settings().holds_feature_level && is_level_of_earlier_release(self.catalog().level)
+        let can_be_held = MIN_SERVING_LEVEL..FEATURE_LEVEL;
+        self.settings().holds_feature_level && can_be_held.contains(&self.catalog().level)
     }
 
     /// Rejects a command that needs a higher feature level than the cluster's. Call it before doing

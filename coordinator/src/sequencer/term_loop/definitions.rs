@@ -75,7 +75,7 @@ impl TermLoop<'_> {
             let shards = Vec::from_iter(catalog.shards.keys().copied());
             let place = (self.term, self.chain + 1);
             let object = JournalObject::of_row_changes(place, &shards, row_changes);
-            let stored = put_object(&sequencer.store, &sequencer.journal, object, catalog.level);
+            let stored = put_object(&sequencer.store, &sequencer.journal, object);
             stored.await?.assign_to(&mut command);
         }
         let applied = propose(&sequencer.raft, command, Some(request), Some(self.term)).await?;

@@ -42,8 +42,6 @@ async fn raise_level(desk: &Desk) {
 async fn an_erasure_overtakes_a_merge_and_reaches_every_shard() {
     let desk = Desk::open().await;
     let decided = merged(&desk).await;
-    let too_new = change(&desk, "erase", erasure(person(2))).await;
-    assert!(too_new.is_err() && !desk.directory.snapshot().has_erased());
     raise_level(&desk).await;
     let erased = change(&desk, "erase", erasure(person(2))).await;
     assert_eq!(change(&desk, "erase", erasure(person(2))).await, erased);

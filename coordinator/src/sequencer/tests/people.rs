@@ -9,7 +9,7 @@ use arrow::{
 };
 use tagma_core::{
     ErrorKind, LogIndex, OneId, ShardId,
-    catalog::{Command, PeopleChanged, PeopleList, RequestId, UNBIND_LEVEL},
+    catalog::{PeopleChanged, PeopleList, RequestId},
     id::RowSeq,
     journal::{Departure, decode_section},
     schema::Name,
@@ -224,10 +224,6 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     assert_eq!(refused(&desk, lift).await.0, ErrorKind::Conflict);
 
     let unbind = PeopleChange::Unbind(vec![phone(&desk, "200")]);
-    let too_new = refused(&desk, unbind.clone()).await;
-    assert_eq!(too_new.0, ErrorKind::Unavailable, "{}", too_new.1);
-    let level = UNBIND_LEVEL;
-    desk.node.propose(Command::RaiseLevel { level }).await;
     let unbound = change(&desk, "unbind", unbind.clone())
         .await
         .expect("known");

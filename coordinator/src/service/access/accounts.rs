@@ -47,7 +47,6 @@ impl AccountService {
     pub(super) async fn propose(&self, change: AccountChange, id: Option<RequestId>) -> Result<()> {
         let may_revoke = change.may_revoke();
         let command = Command::ChangeAccounts(change);
-        self.context.reaches(command.level()).await;
         propose_accepted(&self.context.raft, command, id).await?;
         if may_revoke {
             archive::sync_refusals(&self.context).await?;

@@ -61,7 +61,7 @@ pub(crate) async fn create_first_admin(context: Context, stop: CancellationToken
 }
 
 /// Proposes the user `admin`, and keeps its password hash in `proposed`. Returns false if this node
-/// is not the leader, the feature level is too low for accounts, or an admin exists.
+/// is not the leader, the cluster does not exist yet, or an admin exists.
 async fn propose(
     context: &Context,
     access: &Access,
@@ -89,7 +89,7 @@ async fn propose(
     let command = Command::ChangeAccounts(AccountChange::CreateUser { name, user });
     let catalog = context.catalog();
     // A new leader may have applied earlier entries since the caller's check.
-    if catalog.level < command.level() || catalog.accounts.has_admin() {
+    if catalog.cluster.is_none() || catalog.accounts.has_admin() {
         return Ok(false);
     }
     propose_accepted(&context.raft, command, None).await?;

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use tagma_core::{
     ErrorKind, Message,
     access::{Grant, Permission, Role},
-    catalog::{GOVERNANCE_LEVEL, accounts::User},
+    catalog::accounts::User,
     message,
     schema::Sensitivity,
 };
@@ -137,12 +137,16 @@ fn may_give(own: &Grant, grant: &Grant, permission: Permission) -> bool {
             Permission::Decide => {
                 is_from_role && own.allows(Permission::Lookup) && own.allows(Permission::Load)
             }
-            _ => {
-                permission.level() == GOVERNANCE_LEVEL
-                    && is_from_role
+            Permission::ManagePolicy
+            | Permission::Approve
+            | Permission::SetTags
+            | Permission::Collect
+            | Permission::ManageConnectors => {
+                is_from_role
                     && !grant.permit.contains(&permission)
                     && !own.deny.contains(&permission)
             }
+            _ => false,
         }
 }
 
@@ -224,11 +228,19 @@ mod tests {
             deny: [Permission::Define, Permission::Load].into(),
             ..Grant::of(Role::Admin)
         };
-        assert!(
-            restricted
-                .permissions()
-                .all(|one| one.level() < GOVERNANCE_LEVEL)
-        );
+        for added in [
+            Permission::ManagePolicy,
+            Permission::Approve,
+            Permission::SetTags,
+            Permission::Collect,
+            Permission::ManageConnectors,
+            Permission::Privacy,
+            Permission::Upload,
+            Permission::SendService,
+            Permission::Decide,
+        ] {
+            assert!(restricted.permissions().all(|one| one != added), "{added}");
+        }
         for role in [Role::Marketer, Role::Staff] {
             assert_eq!(check_within(&restricted, &Grant::of(role)), Ok(()));
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tagma_core::{
     ErrorKind,
     catalog::{
-        GUARDS_LEVEL, RequestId,
+        MIN_SERVING_LEVEL, RequestId,
         accounts::{AccountChange, OidcAccess, OidcChange, OidcUser},
     },
     message,
@@ -122,7 +122,7 @@ pub(crate) async fn start_oidc_grace(context: Context, stop: CancellationToken) 
     let accounts = AccountService::new(context.clone());
     while !stop.is_cancelled() && context.catalog().accounts.oidc.grace_ends_at.is_none() {
         let is_leader = context.raft.leadership().borrow().is_leader;
-        if is_leader && context.catalog().level >= GUARDS_LEVEL {
+        if is_leader && context.catalog().level >= MIN_SERVING_LEVEL {
             let ends_at = expiry_of(now_micros(), lifetime);
             let change = AccountChange::Oidc(OidcChange::StartGrace { ends_at });
             if let Err(error) = accounts.propose(change, None).await {

@@ -7,10 +7,7 @@ use tagma_auth::ApiToken;
 use tagma_core::{
     ErrorKind,
     access::{Permission, Role},
-    catalog::{
-        RECOVERY_LEVEL,
-        accounts::{AccountChange, SecretHash, Token, TokenKind},
-    },
+    catalog::accounts::{AccountChange, SecretHash, Token, TokenKind},
     message,
 };
 
@@ -127,11 +124,7 @@ impl AccountService {
     /// ancestor, because a logout must not revoke other tokens.
     fn ancestors(&self, principal: &Principal) -> Vec<String> {
         match self.own_token(principal) {
-            Some(own)
-                if !own.token.is_session() && self.context.catalog().level >= RECOVERY_LEVEL =>
-            {
-                [own.token.ancestors, vec![own.id]].concat()
-            }
+            Some(own) if !own.token.is_session() => [own.token.ancestors, vec![own.id]].concat(),
             _ => Vec::new(),
         }
     }

@@ -13,7 +13,7 @@ use tagma_core::{
 
 use super::{
     catch_up::CatchUp,
-    oidc_users::{OIDC_PREFIX, SignIn, sign_in},
+    oidc_users::{OIDC_PREFIX, SignIn, new_entry},
     settings::AuthSettings,
 };
 use crate::{clock::now_micros, error::Result, raft::RaftNode};
@@ -139,7 +139,7 @@ impl Authenticator {
         }
         let oidc = self.oidc.as_ref().ok_or(UNKNOWN_TOKEN)?;
         let identity = oidc.verify(text).await?;
-        let sign_in = sign_in(catalog, oidc.settings(), &identity)?;
+        let sign_in = new_entry(&catalog.accounts.oidc, oidc.settings(), &identity)?;
         let actor = format!("{OIDC_PREFIX}{}", identity.name);
         let principal = match identity.grant {
             Ok((grant, _)) => Ok(Principal::external(actor, grant)),

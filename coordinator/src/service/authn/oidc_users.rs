@@ -4,15 +4,9 @@ use std::time::Duration;
 
 use tagma_auth::{AuthError, OidcIdentity, OidcSettings};
 use tagma_core::{
-    ErrorKind,
     access::{Grant, Role},
-    catalog::{
-        Catalog, GUARDS_LEVEL,
-        accounts::{OidcAccess, OidcUser, OidcUsers},
-    },
+    catalog::accounts::{OidcAccess, OidcUser, OidcUsers},
 };
-
-use crate::error::{Error, Result};
 
 /// The prefix of an OIDC user's actor name.
 pub(crate) const OIDC_PREFIX: &str = "oidc:";
@@ -38,25 +32,8 @@ pub(crate) fn expiry_of(start: i64, lifetime: Duration) -> i64 {
 /// The OIDC user entry to store for a verified token; `None` if the catalog needs no change.
 ///
 /// # Errors
-/// Unauthenticated if an admin has revoked the token. Unavailable for a row scope that an older
-/// coordinator would ignore.
-pub(super) fn sign_in(
-    catalog: &Catalog,
-    settings: &OidcSettings,
-    identity: &OidcIdentity,
-) -> Result<Option<SignIn>> {
-    if catalog.level >= GUARDS_LEVEL {
-        return Ok(new_entry(&catalog.accounts.oidc, settings, identity)?);
-    }
-    if matches!(&identity.grant, Ok((grant, _)) if grant.scope.is_some()) {
-        let message = "OIDC users can have a row scope only once every node is upgraded: see \
-                       `tagma cluster status`";
-        return Err(Error::new(ErrorKind::Unavailable, message));
-    }
-    Ok(None)
-}
-
-fn new_entry(
+/// `Revoked` if an admin has revoked the token.
+pub(super) fn new_entry(
     users: &OidcUsers,
     settings: &OidcSettings,
     identity: &OidcIdentity,

@@ -10,7 +10,7 @@ use tagma_core::{
     access::{Label, Permission},
     catalog::{Catalog, DataObject, Lineage, Origin},
     message,
-    outbound::{DeliveryPurpose, PURPOSES_LEVEL},
+    outbound::DeliveryPurpose,
     schema::{Name, Sensitivity},
     segment::parse,
 };
@@ -42,7 +42,7 @@ impl Context {
     /// Checks that the caller may use these delivery purposes, and notes them in the audit log.
     ///
     /// # Errors
-    /// PermissionDenied; Incompatible during an upgrade.
+    /// PermissionDenied.
     pub(crate) fn authorize_purposes(
         &self,
         purposes: impl IntoIterator<Item = DeliveryPurpose>,
@@ -56,14 +56,7 @@ impl Context {
         if purposes.iter().any(|one| !one.is_marketing()) {
             self.caller.require(Permission::SendService)?;
         }
-        if self.catalog().level >= PURPOSES_LEVEL {
-            return Ok(());
-        }
-        let message = message!(
-            "purpose_needs_upgrade",
-            "`purpose` requires feature level 8: finalize the upgrade first"
-        );
-        Err(Error::new(ErrorKind::Incompatible, message))
+        Ok(())
     }
 
     /// The caller's access to deliveries and campaigns under the current definitions.
@@ -184,7 +177,7 @@ impl DeliveryAccess<'_> {
     ///
     /// # Errors
     /// Invalid for an identifying `layer` or a service sync; PermissionDenied for a missing
-    /// permission, or a hidden campaign or delivery that it names; Incompatible during an upgrade.
+    /// permission, or a hidden campaign or delivery that it names.
     pub(crate) fn check_delivery(&self, spec: &DeliverySpec) -> Result<()> {
         if spec.service {
             if spec.set.is_some() {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tagma_core::{
     ErrorKind, Message,
     access::Label,
-    catalog::{ApplyDocuments, Catalog, Command, GUARDS_LEVEL},
+    catalog::{ApplyDocuments, Catalog, Command},
     message,
     segment::{Expr, parse},
 };
@@ -48,9 +48,6 @@ impl Context {
         let writer = self.state::<LabelWriter>();
         let _exclusive = writer.0.lock().await;
         let catalog = self.catalog();
-        if catalog.level < GUARDS_LEVEL {
-            return Ok(());
-        }
         let labels = self.outcome_labels(&catalog).await;
         for changes in labels.changes().chunks(ENTRY_LABELS_MAX) {
             let command = Command::ChangeRecords(changes.to_vec());

@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 
 use tagma_core::{
     Diagnostic, ErrorKind,
-    catalog::{
-        ApplyDocuments, Catalog, Creator, DataObject, DefinitionKind, DefinitionRef, GUARDS_LEVEL,
-    },
+    catalog::{ApplyDocuments, Catalog, Creator, DataObject, DefinitionKind, DefinitionRef},
     message,
     schema::Name,
 };
@@ -37,12 +35,9 @@ struct AuthoredReader {
 }
 
 impl Context {
-    /// The creator to record for a new object. `None` without authentication, and until all nodes
-    /// support it.
+    /// The creator to record for a new object. `None` without authentication.
     pub(crate) fn creator(&self) -> Option<Creator> {
-        let catalog = self.catalog();
-        let account = self.account(&catalog);
-        account.filter(|_| catalog.level >= GUARDS_LEVEL)
+        self.account(&self.catalog())
     }
 
     fn account(&self, catalog: &Catalog) -> Option<Creator> {

@@ -8,7 +8,7 @@ use tagma_core::{
         BusinessEvent, EventRead, EventView, Lines, MetricRef, ResolvedMetric, columns, expand,
         resolve_metric,
     },
-    catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange, RELATED_TABLES_LEVEL},
+    catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange},
     document::Node,
     schema::{Name, TableSchema},
     segment::{BindError, nearest},
@@ -55,7 +55,7 @@ impl DescribedEvent {
     pub(super) fn new(catalog: &Catalog, event: BusinessEvent) -> Result<Self> {
         let scope = catalog.event_scope(catalog.applied);
         // Without a key, `order_amount` would only repeat `amount`.
-        let view = if event.has_key() && catalog.level >= RELATED_TABLES_LEVEL {
+        let view = if event.has_key() {
             event.full_schema(&scope)
         } else {
             event.view_schema(EventView::Lines, &scope)

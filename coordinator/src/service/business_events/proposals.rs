@@ -32,10 +32,6 @@ impl Select for NodeSnapshot {
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
         select_with_guests(&self.context, &self.point, sql).await
     }
-
-    fn level(&self) -> u32 {
-        self.point.catalog.level
-    }
 }
 
 /// Runs the queries of a preview, which read the derived tables of an event that may not be saved.
@@ -50,10 +46,6 @@ impl Select for PreviewEngine<'_> {
         let snapshot = self.snapshot;
         let derived = self.derived.clone();
         select_over(&snapshot.context, &snapshot.point, derived, true, sql).await
-    }
-
-    fn level(&self) -> u32 {
-        self.snapshot.point.catalog.level
     }
 }
 
@@ -205,6 +197,7 @@ pub(crate) async fn propose(
     if let Some(proposal) = found.purchase {
         let mut preview = Box::pin(edited(&snapshot, proposal.event, &edits)).await?;
         preview.figures.warnings.extend(proposal.warnings);
+        preview.figures.evidence = proposal.evidence;
         purchase = Some((preview, proposal.questions));
     }
     let mut concepts = Vec::new();

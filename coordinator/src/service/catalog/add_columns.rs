@@ -3,7 +3,7 @@
 use tagma_cells::MissingScales;
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, RequestId, SAFE_DEFAULTS_LEVEL},
+    catalog::{ApplyDocuments, Catalog, RequestId, SAFE_DEFAULTS_LEVEL},
     message,
     schema::{
         AddColumnError, CLEAR_COLUMN, ColumnType, Name, NewColumn, TableKind, TableSchema,
@@ -38,11 +38,7 @@ impl CatalogService {
         table: &Name,
         columns: &[NewColumn],
     ) -> Result<(DeclaredTable, LogIndex)> {
-        let extension: Extension = if self.context.catalog().level >= BUSINESS_EVENTS_LEVEL {
-            TableSchema::with_inferred_columns
-        } else {
-            TableSchema::with_columns
-        };
+        let extension = TableSchema::with_inferred_columns;
         self.add_columns_by(table, columns, extension).await
     }
 

@@ -2,18 +2,15 @@
 
 use tagma_core::{
     Message,
-    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog},
+    catalog::{ApplyDocuments, Catalog},
     message,
 };
 use tagma_load::events::MP_UNIONID;
 
-use crate::service::Context;
-
 /// Sets `keep_ids` on each table in which a stored column becomes, or has become, an identifier.
 /// Returns a warning for each column that becomes one now. The tables of `documents` must already
 /// have the columns that were added to the stored ones.
-pub(super) async fn stage_added_identifiers(
-    context: &Context,
+pub(super) fn stage_added_identifiers(
     catalog: &Catalog,
     documents: &mut ApplyDocuments,
 ) -> Vec<Message> {
@@ -34,9 +31,6 @@ pub(super) async fn stage_added_identifiers(
             table.identifiers.push(kept.clone());
         }
         let mut added = current.identifiers_added_by(table);
-        if !added.is_empty() {
-            context.reaches(BUSINESS_EVENTS_LEVEL).await;
-        }
         added.retain(|(_, column)| current.column(column.as_str()).is_some());
         for (_, column) in &added {
             warnings.push(message!(

@@ -5,10 +5,7 @@ use std::sync::Arc;
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{
-        ApplyDocuments, Change, ChangeKind, LIVE_TAGS_LEVEL, Outcome, RELATED_TABLES_LEVEL,
-        RequestId,
-    },
+    catalog::{ApplyDocuments, Change, ChangeKind, Outcome, RequestId},
 };
 
 use super::{
@@ -147,14 +144,6 @@ impl CatalogService {
             Purpose::Plan => context.in_touch()?,
             Purpose::Apply => context.room.check()?,
         }
-        if documents.tags.iter().any(|tag| tag.live) {
-            // The feature level decides which tags can be live; a new cluster is still raising it.
-            context.reaches(LIVE_TAGS_LEVEL).await;
-        }
-        if documents.level() >= RELATED_TABLES_LEVEL {
-            // The feature level decides which rule for refunds a business event gets.
-            context.reaches(RELATED_TABLES_LEVEL).await;
-        }
         let view = context.view().await;
         context.authorize_documents(&view, &documents, prunes)?;
         context.protect_hidden_parts(&view, &documents).await?;
@@ -168,7 +157,7 @@ impl CatalogService {
         let mut warnings = self
             .stage_life_cycle(&view, &mut documents, operations)
             .await?;
-        warnings.extend(stage_added_identifiers(context, view.whole(), &mut documents).await);
+        warnings.extend(stage_added_identifiers(view.whole(), &mut documents));
         warnings.extend(self.stage_events(&view, &mut documents, deleted).await?);
         warnings.extend(self.expand_tags(&view, &mut documents).boxed().await?);
         if purpose == Purpose::Apply {

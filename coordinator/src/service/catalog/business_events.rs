@@ -6,10 +6,7 @@ use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     business_event::{EventView, MetricDefinition, resolve_metric},
-    catalog::{
-        ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DefinitionKind, DefinitionRef, Origin,
-        RequestId,
-    },
+    catalog::{ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, Origin, RequestId},
     message,
     schema::Name,
     segment::Scope,
@@ -66,7 +63,6 @@ impl CatalogService {
             }
         }
         if documents.has_events_or_metrics() {
-            self.require_events_level().await?;
             self.check_saved_queries(view, documents).await?;
             // A definition that is added meanwhile could read what these documents remove.
             documents.planned = documents.planned.or(Some(view.whole().defined));
@@ -154,24 +150,6 @@ impl CatalogService {
             }
         }
         Ok(())
-    }
-
-    /// Requires the feature level of business events. This also guards change requests, whose plans
-    /// an older coordinator could not decode.
-    async fn require_events_level(&self) -> Result<()> {
-        self.context.reaches(BUSINESS_EVENTS_LEVEL).await;
-        let level = self.context.catalog().level;
-        if level >= BUSINESS_EVENTS_LEVEL {
-            return Ok(());
-        }
-        let message = message!(
-            "upgrade_required",
-            "business events and metrics require feature level {needed}, and the cluster is at \
-             level {level}: finalize the upgrade first",
-            needed = BUSINESS_EVENTS_LEVEL,
-            level
-        );
-        Err(Error::new(ErrorKind::Conflict, message))
     }
 
     /// Rejects the deletion of a definition that is unknown, or that has readers in the lineage

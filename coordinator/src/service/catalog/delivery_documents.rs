@@ -99,10 +99,6 @@ impl DeliveryDocuments {
         prunes: bool,
     ) -> Result<Vec<tagma_core::Message>> {
         context.refuse_pruning_delivered(&documents.removed).await?;
-        if !self.connectors.is_empty() {
-            // The feature level decides which connectors are allowed; a new cluster is raising it.
-            context.reaches(tagma_core::catalog::FEATURE_LEVEL).await;
-        }
         let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
         let exports = snapshots::stage(context, &self.exports, documents, prunes);
         warnings.extend(exports.await?);

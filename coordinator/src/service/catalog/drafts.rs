@@ -7,15 +7,14 @@ use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{
-        AUTHORSHIP_LEVEL, ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin,
-        SAFE_DEFAULTS_LEVEL,
+        ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin, SAFE_DEFAULTS_LEVEL,
     },
     document::{
         Declarations, Document, IdentifierSpec, TagPolicy, parse_documents_with,
         parse_json_document,
     },
     limits::{DOCUMENT_BYTES_MAX, DOCUMENTS_MAX},
-    schema::{IdentifierType, Name, TableSchema},
+    schema::{Name, TableSchema},
 };
 use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
 use tagma_identity::NORMALIZE_VERSION;
@@ -82,7 +81,7 @@ impl Drafts {
         context.leads().await;
         let catalog = context.view().await.visible().clone();
         if catalog.level < SAFE_DEFAULTS_LEVEL {
-            // A new cluster is about to raise its feature level. Wait for that, because a new
+            // An upgrade may be about to raise the feature level. Wait for that, because a new
             // identifier type or table keeps the defaults of the level at which it is created.
             let (documents, _) = self.clone().parse(&catalog)?;
             if !documents.identifiers.is_empty() || !documents.tables.is_empty() {
@@ -96,11 +95,9 @@ impl Drafts {
             Origin::Console
         };
         let (mut documents, deliveries) = self.parse(view.visible())?;
-        if origin == Origin::Console || view.whole().level >= AUTHORSHIP_LEVEL {
-            let name = context.caller.principal().map(|known| known.actor.clone());
-            documents.author = Some(Author { origin, name });
-            documents.creator = context.creator();
-        }
+        let name = context.caller.principal().map(|known| known.actor.clone());
+        documents.author = Some(Author { origin, name });
+        documents.creator = context.creator();
         Ok((documents, deliveries))
     }
 
@@ -228,13 +225,9 @@ fn read_edit(json: &str, tables: &[TableSchema]) -> Result<(DefinitionRef, Docum
 }
 
 /// The normalizer version of an identifier type whose document gives none: an existing type keeps
-/// its own, and a new one gets the newest that all coordinators support.
+/// its own, and a new one gets the newest.
 fn default_version(catalog: &Catalog, name: &Name) -> u16 {
-    match existing(catalog, name) {
-        Some(known) => known.normalize_version,
-        None if catalog.level >= IdentifierType::VERSION_2_LEVEL => NORMALIZE_VERSION,
-        None => 1,
-    }
+    existing(catalog, name).map_or(NORMALIZE_VERSION, |known| known.normalize_version)
 }
 
 fn add(
@@ -367,26 +360,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_identifier_type_gets_the_newest_version_that_the_level_allows() {
-        let drafts = Drafts {
-            files: vec![("a.yaml".to_owned(), "identifier: device\n".to_owned())],
-            ..Drafts::default()
-        };
-        let parse = |catalog: &Catalog| {
-            let (documents, _) = drafts.clone().parse(catalog).expect("valid");
-            assert!(documents.level() <= catalog.level);
+    fn a_new_identifier_type_gets_the_newest_version_and_an_existing_one_keeps_its_own() {
+        let parse = |keys: &str, catalog: &Catalog| {
+            let drafts = Drafts {
+                files: vec![("a.yaml".to_owned(), format!("identifier: device\n{keys}"))],
+                ..Drafts::default()
+            };
+            let (documents, _) = drafts.parse(catalog).expect("valid");
             documents.identifiers[0].clone()
         };
-        let at = |level| Catalog {
-            level,
+        let mut catalog = Catalog {
+            level: SAFE_DEFAULTS_LEVEL - 1,
             ..Catalog::default()
         };
-        let (old, new) = (parse(&at(1)), parse(&at(2)));
+        let old = parse("normalize_version: 1\n", &catalog);
+        let new = parse("", &catalog);
         assert_eq!((old.normalize_version, old.sharing_limit), (1, None));
         assert_eq!((new.normalize_version, new.sharing_limit), (2, Some(20)));
-        let mut upgraded = at(2);
-        upgraded.identifiers.insert(old.name.clone(), old.clone());
-        assert_eq!(parse(&upgraded), old);
+        catalog.identifiers.insert(old.name.clone(), old.clone());
+        assert_eq!(parse("", &catalog), old);
     }
 
     #[test]

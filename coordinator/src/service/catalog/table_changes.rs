@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
     AsOf, ErrorKind, Message, ToMessage,
-    catalog::{ApplyDocuments, Catalog, DataObject, DefinitionRef, ROW_CHANGES_LEVEL},
+    catalog::{ApplyDocuments, Catalog, DataObject, DefinitionRef},
     message,
     schema::{Name, TableKind, TableSchema, TagDefinition},
     segment::{Expr, RowFigure, bind, parse},
@@ -78,7 +78,6 @@ impl CatalogService {
         if changes.is_empty() && !documents.has_events_or_metrics() {
             return Ok(warnings);
         }
-        self.context.reaches(ROW_CHANGES_LEVEL).await;
         for TableChange { old, new } in &changes {
             if old.is_converted_by(new) && old.kind != TableKind::Events {
                 catalog.check_convertible(&old.name)?;

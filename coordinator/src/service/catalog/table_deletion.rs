@@ -9,8 +9,8 @@ use tagma_core::{
     ErrorKind, LogIndex, Message,
     access::Permission,
     catalog::{
-        ANALYSIS_LEVEL, ApplyDocuments, Catalog, DataObject, DefinitionRef, DeleteTable, Outcome,
-        Producer, ProducerId, RequestId, TableDeletion, TrashedTable,
+        ApplyDocuments, Catalog, DataObject, DefinitionRef, DeleteTable, Outcome, Producer,
+        ProducerId, RequestId, TableDeletion, TrashedTable,
     },
     message,
     schema::{Name, TagDefinition},
@@ -28,9 +28,6 @@ use crate::{
         staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
     },
 };
-
-/// The feature level from which tables can be deleted.
-const TABLE_DELETION_LEVEL: u32 = 2;
 
 /// Longest time for which one call waits for the identity repair.
 const WAIT: Duration = Duration::from_secs(2);
@@ -146,7 +143,6 @@ impl CatalogService {
         };
         catalog.check_deletable(&delete)?;
         self.check_no_stream(catalog, name).await?;
-        context.reaches(TABLE_DELETION_LEVEL).await;
         let random = || RequestId(format!("delete-table-{}", tagma_store::Nonce::random()));
         let change = if purge || context.catalog().grace_period().length_us == 0 {
             PeopleChange::DeleteTable(delete)
@@ -170,7 +166,6 @@ impl CatalogService {
         };
         let checked = self.check_change(drafts, Purpose::Apply).await?;
         checked.approvals.require_none()?;
-        self.context.reaches(ANALYSIS_LEVEL).await;
         Ok(checked.documents.removed)
     }
 

@@ -41,7 +41,6 @@ impl CatalogService {
             .authorize_change(DataObject::Template(name.clone()))
             .await?;
         let command = Command::DeleteTemplate { name };
-        self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, request).await?;
         Ok(applied.index)
     }

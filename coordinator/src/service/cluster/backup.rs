@@ -60,7 +60,6 @@ impl BackupService {
         self.context.leads().await;
         let expires_at = expires_at();
         let opened = Command::OpenBackup { expires_at };
-        self.context.reaches(opened.level()).await;
         let opened = propose_accepted(&self.context.raft, opened, None).await?;
         // No object is deleted after that entry, so all that this catalog references exist.
         let catalog = self.context.catalog();
@@ -161,7 +160,6 @@ impl BackupService {
         if was_held {
             provenance.accept_risk();
             let command = Command::ChangeRecords(vec![provenance.to_change()]);
-            self.context.reaches(command.level()).await;
             propose_accepted(&self.context.raft, command, None).await?;
         }
         Ok(was_held)

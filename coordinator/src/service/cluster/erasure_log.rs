@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::{Catalog, Command, PRIVACY_LEVEL, RequestId},
+    catalog::{Catalog, Command, RequestId},
     message,
 };
 use tagma_identity::IdentifierHash;
@@ -127,14 +127,12 @@ async fn update_mirror(
 /// requests. After a failure or a change of leader, it is called again.
 ///
 /// # Errors
-/// Unavailable while shards or the feature level are missing; any error of the store or of a Raft
-/// proposal.
+/// Unavailable while shards are missing; any error of the store or of a Raft proposal.
 #[tagma_macros::boxed]
 pub(crate) async fn replay(context: &Context) -> Result<()> {
     if replay_conflict(context).is_some() {
         return Ok(());
     }
-    context.reaches(PRIVACY_LEVEL).await;
     let catalog = context.catalog();
     let log = ErasureLog::new(&context.store, &catalog);
     let mut entries = entries_to_replay(&catalog, &log).await?;

@@ -149,7 +149,6 @@ impl RegistryService {
             })),
             Err(removed) => return Err(removed.into()),
         };
-        self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, None).await?;
         match applied.outcome {
             Outcome::Worker(id) => Ok((id, cluster.cluster_id)),

@@ -268,7 +268,6 @@ impl ClusterService {
 
     /// Commits an operator's command, and returns the entry's index.
     pub(super) async fn take(&self, command: Command) -> Result<LogIndex> {
-        self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, None).await?;
         Ok(applied.index)
     }

@@ -2,7 +2,7 @@
 
 use tagma_core::{
     ErrorKind,
-    catalog::{Command, FEATURE_LEVEL, RECORDS_LEVEL, SAFE_DEFAULTS_LEVEL, WorkerState},
+    catalog::{Command, FEATURE_LEVEL, MIN_SERVING_LEVEL, SAFE_DEFAULTS_LEVEL, WorkerState},
     message,
 };
 
@@ -34,6 +34,8 @@ impl ClusterService {
     pub(crate) async fn finalize_upgrade(&self) -> Result<u32> {
         let context = &self.context;
         context.leads().await;
+        // The review of the upgrade needs the jobs that start at this level.
+        context.reaches(MIN_SERVING_LEVEL).await;
         let catalog = context.catalog();
         let level = FEATURE_LEVEL;
         if catalog.level >= level {
@@ -106,10 +108,6 @@ impl ClusterService {
             let kind = change.kind.name();
             let cause = &change.cause.text;
             tracing::warn!(kind, name = change.name, cause, "changed by the upgrade");
-        }
-        if self.context.catalog().level < RECORDS_LEVEL {
-            let level = RECORDS_LEVEL;
-            self.take(Command::RaiseLevel { level }).await?;
         }
         let record = upgrade_review::record(&changes);
         self.take(Command::ChangeRecords(vec![record])).await?;

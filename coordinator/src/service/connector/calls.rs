@@ -87,8 +87,6 @@ pub(crate) async fn save(
 ) -> Result<LogIndex> {
     let new = ConnectorDocument::from_json(&secrets::with_stored_settings(json, entered));
     let new = new.map_err(|error| Error::new(error.kind(), error.to_message()))?;
-    // Wait, because a new cluster may still be raising its feature level.
-    context.reaches(new.kind.level).await;
     let (catalog, name) = (context.catalog(), &new.name);
     let known = StoredConnector::all(&catalog)?;
     let old = known.iter().find(|one| one.document.name == *name);
@@ -192,6 +190,5 @@ pub(crate) async fn delete(context: &Context, name: &str) -> Result<LogIndex> {
 
 async fn commit(context: &Context, changes: Vec<RecordChange>) -> Result<LogIndex> {
     let command = Command::ChangeRecords(changes);
-    context.reaches(command.level()).await;
     Ok(propose_accepted(&context.raft, command, None).await?.index)
 }

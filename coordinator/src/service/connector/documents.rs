@@ -19,9 +19,6 @@ use crate::{
     service::{Context, staging::takeover::takeover_warning},
 };
 
-/// The feature level from which every node can read the setting `tombstones_delete`.
-const TOMBSTONES_LEVEL: u32 = 8;
-
 /// Adds the changes of connectors to `documents`, and returns warnings.
 ///
 /// # Errors
@@ -83,7 +80,7 @@ pub(in crate::service) fn stage(
 ///
 /// # Errors
 /// NotFound for an unknown table; Invalid if it does not suit its table; Conflict if it is a
-/// duplicate or would load rows twice; Invalid or Conflict if it needs a higher feature level.
+/// duplicate or would load rows twice.
 pub(super) fn check_change(
     catalog: &Catalog,
     new_tables: &[TableSchema],
@@ -93,16 +90,6 @@ pub(super) fn check_change(
 ) -> Result<Option<Message>> {
     let (name, table) = (&new.name, new.table.as_str());
     catalog.check_user_table(&new.table)?;
-    if catalog.level < new.kind.level {
-        let problem = message!(
-            "contact_connector_level",
-            "this kind of connector needs every node to be upgraded"
-        );
-        return Err(Error::new(
-            ErrorKind::Invalid,
-            problem.about("connector", name),
-        ));
-    }
     if new.has_contacts() {
         return contacts::check(catalog, new_tables, new, old, others);
     }
@@ -130,12 +117,6 @@ pub(super) fn check_change(
             Message::new(format!("connector `{name}` {problem}"), *problem.diagnostic),
         ))
     };
-    if new.has_setting("tombstones_delete") && catalog.level < TOMBSTONES_LEVEL {
-        return conflict(message!(
-            "tombstones_delete_level",
-            "can have `tombstones_delete` only after every node is upgraded"
-        ));
-    }
     if others.iter().any(|other| other.name == *name) {
         return conflict("is defined more than once".into());
     }

@@ -7,7 +7,7 @@ use std::{collections::HashMap, sync::Arc};
 use parking_lot::Mutex;
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{CONSENT_LEVEL, Catalog},
+    catalog::Catalog,
     message,
     schema::{Name, Sensitivity, TableSchema},
     sql_text::{count_in, quoted},
@@ -142,7 +142,7 @@ async fn worded_columns(context: &Context, table: &Name, columns: &[Name]) -> Re
 /// The undecided columns of a table, or of all tables, that are named like consent.
 fn named_columns(catalog: &Catalog, table: Option<&Name>) -> Result<Vec<(Name, Name, Proposal)>> {
     let mut named = unbound_columns(catalog)?;
-    named.retain(|one| catalog.level >= CONSENT_LEVEL && table.is_none_or(|own| *own == one.0));
+    named.retain(|one| table.is_none_or(|own| *own == one.0));
     Ok(named)
 }
 
@@ -202,7 +202,7 @@ pub(super) async fn doubtful_columns(
     let catalog = context.catalog();
     let mut candidates = named_columns(&catalog, table)?;
     let mut unnamed = Proposal::unnamed_columns(&catalog)?;
-    unnamed.retain(|one| catalog.level >= CONSENT_LEVEL && table.is_none_or(|own| *own == one.0));
+    unnamed.retain(|one| table.is_none_or(|own| *own == one.0));
     for (table, columns) in unnamed {
         for column in worded_columns(context, &table, &columns).await? {
             candidates.push((table.clone(), column, Proposal::UNNAMED));

@@ -22,12 +22,9 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::{
-        read::{
-            global_sql::{SqlSnapshot, failed},
-            selections::sql_row_scope,
-        },
-        staging::derived_tables::require_derived_level,
+    service::read::{
+        global_sql::{SqlSnapshot, failed},
+        selections::sql_row_scope,
     },
 };
 
@@ -61,9 +58,6 @@ impl PeopleReader {
         tables: Vec<TableSchema>,
         sql: &str,
     ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
-        if tables.iter().any(|table| table.derivation.is_some()) {
-            require_derived_level(self.context.catalog().level)?;
-        }
         let point = &self.point;
         let at = (point.index, point.as_of);
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);

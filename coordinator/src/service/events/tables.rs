@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, slice};
 use tagma_cells::MissingScales;
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::{BUSINESS_EVENTS_LEVEL, accounts::TokenKind},
+    catalog::accounts::TokenKind,
     document::ToDocument,
     limits::ADDED_COLUMNS_MAX,
     schema::{Name, NewColumn, TableSchema},
@@ -146,7 +146,7 @@ impl SourceTable {
             let catalog = context.catalog();
             let current = catalog.table_at(self.name.as_str(), catalog.applied);
             let extended = current.and_then(|current| records.with_unionid(current));
-            let Some(extended) = extended.filter(|_| catalog.level >= BUSINESS_EVENTS_LEVEL) else {
+            let Some(extended) = extended else {
                 return Ok(());
             };
             let text = format!("{UNIONID_TYPE}---\n{}", extended.to_document().to_yaml());

@@ -8,7 +8,7 @@ use std::{collections::HashSet, sync::Arc};
 use bytes::Bytes;
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::{Catalog, Producer, ROW_CHANGES_LEVEL},
+    catalog::{Catalog, Producer},
     schema::{Name, TableSchema},
     time::{self, Zone},
 };
@@ -93,9 +93,7 @@ impl Writer {
         }
         let (group, received_us) = (Arc::new(group), session.recent.advance(now_micros()));
         let (mut built, mut rows_ipc) = build(context, &table, &group, received_us).await?;
-        // An older coordinator would not apply a column's sensitivity to its unparsed values.
-        let keeps_unparsed = context.catalog().level >= ROW_CHANGES_LEVEL;
-        if keeps_unparsed && !built.missing.is_empty() {
+        if !built.missing.is_empty() {
             let (before, missing) = (table.columns.len(), std::mem::take(&mut built.missing));
             self.table.extend(context, &mut table, missing).await?;
             if table.columns.len() > before {
@@ -103,8 +101,7 @@ impl Writer {
             }
         }
         let unparsed = std::mem::take(&mut built.unparsed);
-        // An older coordinator could not read a position with this count either.
-        let counted = unparsed.iter().filter(|_| keeps_unparsed).sum();
+        let counted = unparsed.iter().sum();
         let index = session.commit(context, &table.name, rows_ipc, built.rejected, counted);
         let index = index.await?;
         session.recent.extend(ids);

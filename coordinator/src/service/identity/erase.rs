@@ -6,7 +6,7 @@ use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, OneId,
-    catalog::{PRIVACY_LEVEL, PurgeProgress, RequestId},
+    catalog::{PurgeProgress, RequestId},
     message,
 };
 use tagma_identity::{IdentifierHash, Layer};
@@ -189,7 +189,6 @@ async fn commit(
     request: RequestId,
 ) -> Result<LogIndex> {
     context.leads().await;
-    context.reaches(PRIVACY_LEVEL).await;
     let started = Instant::now();
     let deadline = started + WAIT_TIMEOUT;
     // Unmerges and repairs do not pause while a request waits for them.
@@ -201,9 +200,8 @@ async fn commit(
         };
         let is_temporary = error.kind() == ErrorKind::Unavailable
             || error.reason() == Some(ErrorReason::QueueFull);
-        let is_supported = context.catalog().level >= PRIVACY_LEVEL;
         let is_leaving = context.leaving.is_cancelled();
-        if !is_temporary || !is_supported || is_leaving || Instant::now() >= deadline {
+        if !is_temporary || is_leaving || Instant::now() >= deadline {
             return Err(error);
         }
         UndoDamage::check(context, started)?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tagma_core::{
     ErrorKind, LogIndex, OneId,
-    catalog::{Catalog, PeopleChanged, RequestId, UNBIND_LEVEL},
+    catalog::{Catalog, PeopleChanged, RequestId},
     message,
 };
 use tokio::time::{Instant, timeout_at};
@@ -59,9 +59,6 @@ impl IdentityService {
     ) -> Result<AppliedChange> {
         let context = self.context();
         context.leads().await;
-        if matches!(operation, Operation::Unbind(_)) {
-            context.reaches(UNBIND_LEVEL).await;
-        }
         let request = request
             .unwrap_or_else(|| RequestId(format!("people-{}", tagma_store::Nonce::random())));
         let deadline = Instant::now() + MOVE_TIMEOUT;

@@ -9,7 +9,7 @@ use std::{
 
 use tagma_core::{
     ErrorKind, LogIndex, OneId,
-    catalog::{Command, Expected, RECORDS_LEVEL, RecordChange},
+    catalog::{Command, Expected, RecordChange},
     time::MICROS_PER_DAY,
 };
 use tagma_identity::reresolve::{Concerned, grew_while_merged};
@@ -91,9 +91,6 @@ impl IdentityService {
 #[tagma_macros::boxed]
 pub(crate) async fn complete_unmerges(context: &Context) -> Result<()> {
     let catalog = context.catalog();
-    if catalog.level < RECORDS_LEVEL {
-        return Ok(());
-    }
     // An identity map that lags would make the latest records look expired.
     context.directory.reached(catalog.applied).await?;
     let completed = catalog.records_under(COMPLETED_PREFIX);
@@ -162,10 +159,8 @@ pub(super) async fn regroup_unmerged(
             "unmerged people have too many rows to be regrouped"
         );
     }
-    if context.catalog().level >= RECORDS_LEVEL {
-        let put = RecordChange::put(key, Expected::Any, pair.is_some().to_string());
-        propose_accepted(&context.raft, Command::ChangeRecords(vec![put]), None).await?;
-    }
+    let put = RecordChange::put(key, Expected::Any, pair.is_some().to_string());
+    propose_accepted(&context.raft, Command::ChangeRecords(vec![put]), None).await?;
     Ok(pair.is_some())
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind,
-    catalog::{Catalog, Command, Expected, NEXT_FILE_LEVEL, ProducerId, RecordChange},
+    catalog::{Catalog, Command, Expected, ProducerId, RecordChange},
     schema::Name,
 };
 use tokio::sync::Mutex;
@@ -98,9 +98,6 @@ impl IngestService {
         change: &(dyn Fn(&mut LoadNote) + Sync),
     ) -> Result<()> {
         let context = self.context();
-        if context.catalog().level < NEXT_FILE_LEVEL {
-            return Ok(());
-        }
         let lock = context.state::<NotesLock>();
         let _guard = lock.0.lock().await;
         let mut notes = load_notes(&context.catalog(), table);

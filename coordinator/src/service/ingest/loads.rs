@@ -218,7 +218,6 @@ impl IngestService {
     pub(crate) async fn open_producer(&self, name: String) -> Result<OpenedProducer> {
         judge_name(&name)?;
         let command = Command::OpenProducer { name };
-        self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, None).await?;
         match applied.outcome {
             Outcome::Producer {

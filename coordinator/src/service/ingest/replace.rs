@@ -10,7 +10,7 @@ use futures::{
 use parking_lot::Mutex;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, RowSeq,
-    catalog::{Catalog, ProducerId, ROW_CHANGES_LEVEL, Replacement, RequestId},
+    catalog::{Catalog, ProducerId, Replacement, RequestId},
     schema::{Name, TableKind, TableSchema},
     time::MICROS_PER_DAY,
 };
@@ -140,7 +140,6 @@ impl IngestService {
         }
         let context = self.context();
         context.leads().await;
-        context.reaches(ROW_CHANGES_LEVEL).await;
         if let Some(done) = carried_out(&context.catalog(), table, &loads) {
             return Ok(done);
         }

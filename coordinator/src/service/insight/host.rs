@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::{TryFutureExt, future::BoxFuture};
-use tagma_core::{AsOf, LogIndex, catalog::GOVERNANCE_LEVEL, segment::TagSlot};
+use tagma_core::{AsOf, LogIndex, segment::TagSlot};
 use tagma_insight::{Result, Snapshot, ValueCounts};
 
 use crate::service::{
@@ -34,7 +34,6 @@ impl tagma_insight::Host for NodeHost {
     async fn leader_snapshot(&self, as_of: Option<AsOf>) -> Result<Box<dyn Snapshot>> {
         let context = self.context.acting_for(Arc::default());
         context.leads().await;
-        context.reaches(GOVERNANCE_LEVEL).await;
         let read = ReadRequest {
             as_of,
             linearizable: true,

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use futures::{TryStreamExt, future::try_join_all};
 use tagma_core::{
     LogIndex, RowSeq,
-    catalog::{Catalog, RELATED_TABLES_LEVEL, RequestId},
+    catalog::{Catalog, RequestId},
     row_changes::{RelatedRows, RelatedScan, RowSet},
     schema::TableSchema,
 };
@@ -123,9 +123,6 @@ async fn row_hashes(
 /// The tables that have child tables or can get them. A child is often declared long after its
 /// parent.
 fn possible_parents(catalog: &Catalog) -> Vec<&TableSchema> {
-    if catalog.level < RELATED_TABLES_LEVEL {
-        return Vec::new();
-    }
     let tables = catalog.tables_with_trash();
     let parents = tables.filter(|table| table.has_table_keys() && table.parent.is_none());
     parents.collect()

@@ -106,10 +106,9 @@ impl tagma_privacy::Host for NodeHost {
         definitions.extend(positions.iter().map(|name| format!("position {name}")));
         let definitions = definitions.into_iter();
         let definitions = definitions.map(|name| RemainingCopy::new(CopyKind::Definition, name));
-        // Omitted below this feature level, where an older coordinator could not read the receipt.
-        let is_readable = context.catalog().level >= tagma_core::catalog::BUSINESS_EVENTS_LEVEL;
-        let versions = (is_readable && context.store.keeps_versions())
-            .then(|| RemainingCopy::new(CopyKind::BucketVersions, String::new()));
+        let keeps_versions = context.store.keeps_versions();
+        let versions =
+            keeps_versions.then(|| RemainingCopy::new(CopyKind::BucketVersions, String::new()));
         Ok(channels.chain(definitions).chain(versions).collect())
     }
 

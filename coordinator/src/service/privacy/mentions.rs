@@ -5,10 +5,7 @@
 
 use std::time::Duration;
 
-use tagma_core::{
-    catalog::{BUSINESS_EVENTS_LEVEL, Catalog},
-    schema::TableSchema,
-};
+use tagma_core::{catalog::Catalog, schema::TableSchema};
 use tagma_privacy::{CopyKind, MentionSearch, Person, RemainingCopy, mention_list, mention_sql};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -38,9 +35,7 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn mention_search(context: Context, people: &[&Person]) -> MentionSearch {
     let catalog = context.catalog();
     let mut tables = Vec::from_iter(catalog.tables_with_trash().cloned());
-    // Below this feature level there is no search: an older coordinator could not read the receipt.
-    let is_needed = catalog.level >= BUSINESS_EVENTS_LEVEL && !people.is_empty();
-    tables.retain(|table| is_needed && mention_sql(table, "").is_some());
+    tables.retain(|table| !people.is_empty() && mention_sql(table, "").is_some());
     tables.sort_by_key(|table| catalog.rows_of(&table.name).rows);
     let mut list = None;
     if !tables.is_empty()

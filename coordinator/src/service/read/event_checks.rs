@@ -239,6 +239,9 @@ pub(crate) async fn check_events(context: &Context) {
     let mut unchecked = BTreeMap::new();
     loop {
         let _timed_out = timeout(TICK, checks.wake.notified()).await;
+        if context.await_serving_level().await.is_err() {
+            continue;
+        }
         for name in due_events(context, &checks, &mut unchecked) {
             // Without a leader or its shards, the next tick tries again.
             let Ok(point) = ReadPoint::resolve(context, &ReadRequest::default()).await else {

@@ -33,10 +33,7 @@ use super::{
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},
-    service::{
-        Context,
-        staging::derived_tables::{is_named_in, require_derived_level},
-    },
+    service::{Context, staging::derived_tables::is_named_in},
 };
 
 /// The tables, tags and settings that a SQL query sees at one log index.
@@ -291,7 +288,7 @@ impl SqlSnapshot {
         let scope = scope.at_level(level).in_zone(zone.name());
         let mut metrics = String::new();
         if self.metrics.is_some() {
-            metrics = declare_metrics(&mut summary, &scope, level)?;
+            metrics = declare_metrics(&mut summary, &scope)?;
         }
         let all_derived = self.derived_in(planned.zone.name(), &scope);
         let mut derived = Vec::from_iter(all_derived.iter());
@@ -313,9 +310,6 @@ impl SqlSnapshot {
             .map_err(|problem| Error::new(ErrorKind::Invalid, problem))?
             .sql;
         derived.retain(|table| is_named_in(table, &planned.sql));
-        if !derived.is_empty() {
-            require_derived_level(level)?;
-        }
         planned.tables.extend(derived.into_iter().cloned());
         planned.sql.insert_str(0, &metrics);
         self.declare_identifiers(context, &summary, &mut planned)?;

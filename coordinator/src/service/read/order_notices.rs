@@ -2,8 +2,8 @@
 //! their parent.
 
 use tagma_core::{
-    ErrorKind, Message, ToMessage, business_event::BusinessEvent, catalog::RELATED_TABLES_LEVEL,
-    event_notice::OrderProblem, message, schema::Name, sql_text::count_in,
+    ErrorKind, Message, ToMessage, business_event::BusinessEvent, event_notice::OrderProblem,
+    message, schema::Name, sql_text::count_in,
 };
 
 use super::{
@@ -40,16 +40,8 @@ pub(super) async fn order_problems(
 fn queries_of(point: &ReadPoint, event: &BusinessEvent) -> Result<Vec<OrderQuery>> {
     let scope = point.catalog.event_scope(point.index);
     let rows_of = |table: &Name| point.whole.rows_of(table).rows;
-    let mut queries = order_queries(event, &scope, &rows_of)
-        .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
-    // Workers of an earlier release cannot compute derived tables.
-    if point.whole.level < RELATED_TABLES_LEVEL {
-        queries.retain(|query| query.derived.is_empty());
-        for query in &mut queries {
-            query.precheck = None;
-        }
-    }
-    Ok(queries)
+    order_queries(event, &scope, &rows_of)
+        .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
 }
 
 async fn run(

@@ -30,7 +30,6 @@ use crate::{
         authn::Caller,
         authz::View,
         context::{INDEX_PATIENCE, check_readable},
-        staging::derived_tables::{reads_derived, require_derived_level},
     },
 };
 
@@ -176,9 +175,6 @@ impl ReadPoint {
         });
         let bound = bind_within(exprs, row_scope.as_ref(), self.as_of, &self.zone);
         let mut bound = bound.map_err(|error| refused(&error))?;
-        if reads_derived(&bound.rows) {
-            require_derived_level(self.whole.level)?;
-        }
         for source in &mut bound.rows.sources {
             self.reset_unranked_scope(&mut source.table);
         }

@@ -7,8 +7,6 @@ use tagma_core::{
         columns::{IS_REFUND, OCCURRENCE, SOURCE},
         resolve_metric,
     },
-    catalog::RELATED_TABLES_LEVEL,
-    message,
     schema::Name,
     segment::Scope,
     sql_summary::SqlSummary,
@@ -22,23 +20,8 @@ use crate::error::{Error, Result};
 /// to `summary`, so that the views of their business events include those columns.
 ///
 /// # Errors
-/// Invalid: a metric is unknown, or is not an aggregate of rows. Conflict below the feature level
-/// at which every worker knows the declarations.
-pub(super) fn declare_metrics(
-    summary: &mut SqlSummary,
-    scope: &dyn Scope,
-    level: u32,
-) -> Result<String> {
-    if !summary.metrics.is_empty() && level < RELATED_TABLES_LEVEL {
-        let message = message!(
-            "upgrade_required",
-            "`metric()` in SQL requires feature level {needed}, and the cluster is at level \
-             {level}: finalize the upgrade first",
-            needed = RELATED_TABLES_LEVEL,
-            level
-        );
-        return Err(Error::new(ErrorKind::Conflict, message));
-    }
+/// Invalid: a metric is unknown, or is not an aggregate of rows.
+pub(super) fn declare_metrics(summary: &mut SqlSummary, scope: &dyn Scope) -> Result<String> {
     let mut declarations = String::new();
     for reference in &summary.metrics {
         let metric = resolve_metric(reference, scope)

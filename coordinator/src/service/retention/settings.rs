@@ -4,8 +4,8 @@
 use tagma_core::{
     ErrorKind, LogIndex,
     catalog::{
-        AnonymousExpiry, ApplyDocuments, Catalog, Command, Expected, PRIVACY_LEVEL, RETENTION_KEY,
-        RecordChange, RequestId, RetentionSettings,
+        AnonymousExpiry, ApplyDocuments, Catalog, Command, Expected, RETENTION_KEY, RecordChange,
+        RequestId, RetentionSettings,
     },
     message,
     schema::{MaxAge, Name},
@@ -146,7 +146,6 @@ pub(crate) async fn store(
         LogIndex::ZERO => Expected::Absent,
         revision => Expected::Revision(revision),
     };
-    context.reaches(PRIVACY_LEVEL).await;
     let change = RecordChange::put(RETENTION_KEY, expected, settings.to_body());
     let command = Command::ChangeRecords(vec![change]);
     Ok(propose_accepted(&context.raft, command, None).await?.index)

@@ -7,10 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
     ErrorKind, LogIndex, Message, OneId, ToMessage,
-    catalog::{
-        Command, Expected, KeptList, Outcome, PRIVACY_LEVEL, Purpose, RECOVERY_LEVEL, RecordChange,
-        StoredRefusals,
-    },
+    catalog::{Command, Expected, KeptList, Outcome, Purpose, RecordChange, StoredRefusals},
     id::PeopleList,
     message,
     schema::Name,
@@ -284,10 +281,7 @@ impl PurposeService {
         let people = entries.people().clone();
         let mut storing = Box::pin(self.store(purpose, entries, false));
         let early = timeout(STAGING_DELAY, &mut storing).await;
-        if !matches!(early, Ok(Ok(_)))
-            && (1..=PEOPLE_MAX).contains(&people.len())
-            && self.context.catalog().level >= RECOVERY_LEVEL
-        {
+        if !matches!(early, Ok(Ok(_))) && (1..=PEOPLE_MAX).contains(&people.len()) {
             // The ID is a hash of the people, so retries of one request share a record.
             let id = blake3::hash(&people.encode()).to_string();
             let command =
@@ -399,7 +393,6 @@ impl PurposeService {
         if after == before {
             return Ok(catalog.applied);
         }
-        context.reaches(PRIVACY_LEVEL).await;
         let command = Command::ChangeRecords(vec![after.to_change(purpose)]);
         let applied = propose(&context.raft, command, None, Some(term)).await?;
         match applied.outcome {
@@ -439,7 +432,6 @@ impl PurposeService {
             return Ok(catalog.applied);
         }
         refusals.segment = selected;
-        context.reaches(PRIVACY_LEVEL).await;
         let command = Command::ChangeRecords(vec![refusals.to_change(purpose)]);
         let applied = propose_accepted(&context.raft, command, None).await?;
         archive::sync_refusals(context).await?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog, Lineage, SLOTS_LEVEL},
+    catalog::{ApplyDocuments, Catalog, Lineage},
     document::KeyChange,
     message,
     segment::{ExpressionInput, bind},
@@ -74,7 +74,6 @@ pub(crate) async fn save(context: &Context, json: &str, revision: u64) -> Result
     let name = document.name.clone();
     context.caller.note("name", name.as_str());
     context.leads().await;
-    context.reaches(SLOTS_LEVEL).await;
     let catalog = context.catalog();
     let old = SavedSlot::find(&catalog, name.as_str())?;
     authorize_change(context, old.as_ref()).await?;

@@ -3,7 +3,7 @@
 use tagma_core::{
     ErrorKind, Message, ToMessage,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog, PRIVACY_LEVEL},
+    catalog::{ApplyDocuments, Catalog},
     document::{Definition, ExportDefinition, KeyChange},
     message,
     schema::Name,
@@ -39,11 +39,6 @@ pub(in crate::service) async fn stage(
     documents: &mut ApplyDocuments,
     prunes: bool,
 ) -> Result<Vec<Message>> {
-    if !written.is_empty() {
-        // Wait for the feature level from which the author's account is recorded. A new cluster is
-        // still raising its level.
-        context.reaches(PRIVACY_LEVEL).await;
-    }
     let view = context.view().await;
     let (catalog, now) = (view.whole(), now_micros());
     let (known, mut warnings) = (Export::all(catalog)?, Vec::new());

@@ -3,14 +3,10 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    ErrorKind,
-    catalog::{RELATED_TABLES_LEVEL, SqlReads},
-    message,
+    catalog::SqlReads,
     schema::{Derivation, LineJoin, Name, TableSchema},
-    segment::{LinePlan, RowPlan},
+    segment::LinePlan,
 };
-
-use crate::error::{Error, Result};
 
 /// A table and one of its columns.
 type ColumnName = (Name, Name);
@@ -32,31 +28,6 @@ fn has_word(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(start, _)| {
         !text[..start].ends_with(is_in_name) && !text[start + word.len()..].starts_with(is_in_name)
     })
-}
-
-/// Whether a plan reads a derived table.
-pub(in crate::service) fn reads_derived(plan: &RowPlan) -> bool {
-    let mut sources = plan.sources.iter();
-    sources.any(|source| source.table.derivation.is_some())
-}
-
-/// Checks that the feature `level` lets every worker compute derived tables. Below that level, only
-/// `order_amount` can need one.
-///
-/// # Errors
-/// Conflict.
-pub(in crate::service) fn require_derived_level(level: u32) -> Result<()> {
-    if level >= RELATED_TABLES_LEVEL {
-        return Ok(());
-    }
-    let message = message!(
-        "upgrade_required",
-        "`order_amount` requires feature level {needed}, and the cluster is at level {level}: \
-         finalize the upgrade first",
-        needed = RELATED_TABLES_LEVEL,
-        level
-    );
-    Err(Error::new(ErrorKind::Conflict, message))
 }
 
 /// Replaces the `derived` tables in `reads` by the catalog's tables and columns that they read.

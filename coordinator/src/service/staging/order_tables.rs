@@ -1,14 +1,14 @@
 //! The derived tables of business events that the SQL of tags reads, under staged definitions.
 
 use tagma_core::{
-    Message, ToMessage, message,
+    Message, message,
     schema::{TableSchema, TagDefinition},
     segment::Scope,
 };
 use tagma_sql::{TagSpec, analyse::summarize};
 
 use super::{
-    derived_tables::{is_named_in, may_name_derived, require_derived_level},
+    derived_tables::{is_named_in, may_name_derived},
     staged::StagedCatalog,
 };
 
@@ -18,9 +18,6 @@ impl StagedCatalog<'_> {
         for table in self.derived_tables(&[tag.executed_sql()]) {
             if summarize(&tag.sql).tables.contains(&table.name) {
                 return Some(Message::unknown("table", &table.name));
-            }
-            if let Err(error) = require_derived_level(self.catalog.level) {
-                return Some(error.to_message());
             }
             // A tag run filters delivery outcomes separately for each tag, but its tags share a
             // derived table.

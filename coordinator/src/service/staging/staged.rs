@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, Message, ToMessage,
     business_event::{BusinessEvent, EventView, Metric},
-    catalog::{ApplyDocuments, Catalog, LIVE_TAGS_LEVEL, RecordChange, SqlReads},
+    catalog::{ApplyDocuments, Catalog, RecordChange, SqlReads},
     meanings::MeaningChange,
     message,
     schema::{
@@ -25,7 +25,7 @@ use tagma_sql::{
 };
 
 use super::{
-    derived_tables::{reads_derived, require_derived_level, resolve_reads},
+    derived_tables::resolve_reads,
     live_tags::{missing_ticks, not_per_person},
     tag_rules::check_rules,
 };
@@ -205,13 +205,7 @@ impl<'a> StagedCatalog<'a> {
             let bound = tag
                 .conditions()
                 .filter_map(|expr| bind(expr, self, as_of, zone).ok());
-            let mut warnings = Vec::new();
-            for (plan, found) in bound {
-                if reads_derived(&plan.rows) {
-                    require_derived_level(self.catalog.level)?;
-                }
-                warnings.extend(found);
-            }
+            let warnings = Vec::from_iter(bound.flat_map(|(_, found)| found));
             return Ok(Self::definition_warnings("tag", &tag.name, warnings));
         }
         if let Some(source) = &tag.source {
@@ -271,9 +265,7 @@ impl<'a> StagedCatalog<'a> {
         let tags = slots.map(|slot| (slot.name, slot.kind)).collect();
         let spec = TagSpec::of(tag, self.zone);
         let mut spec = spec.map_err(|error| Error::wrap(error.kind(), &error))?;
-        if self.catalog.level >= LIVE_TAGS_LEVEL {
-            spec.part = TagPart::Values;
-        }
+        spec.part = TagPart::Values;
         let tables = self.planned_tables(std::slice::from_ref(&spec));
         let checked = tagma_sql::check_tag(sql, &spec, &tables, tags).await;
         checked

@@ -8,7 +8,7 @@ use arrow::util::display::array_value_to_string;
 use futures::TryStreamExt;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::{Catalog, LIVE_TAGS_LEVEL, LiveClock, LiveDependencies},
+    catalog::{Catalog, LiveClock, LiveDependencies},
     job::TagJobSpec,
     live::LiveRecipe,
     schema::{Name, TagDefinition},
@@ -30,8 +30,7 @@ use crate::{
 /// The time after which an RFM tag that found no buyers looks for its thresholds again.
 const NO_BUYERS_RETRY_MICROS: i64 = 60 * 60 * 1_000_000;
 
-/// The live tags of one run. It has none below [`LIVE_TAGS_LEVEL`], where workers record how to
-/// update a tag themselves.
+/// The live tags of one run.
 #[derive(Debug, Default)]
 pub(super) struct LiveRun {
     clocks: BTreeMap<Name, LiveClock>,
@@ -57,8 +56,7 @@ impl LiveRun {
         let wall_us = now_micros();
         let (zone, mut run) = (catalog.zone_at(index), Self::default());
         let invalid = |error: TimeError| Error::wrap(ErrorKind::Invalid, &error);
-        let is_enabled = catalog.level >= LIVE_TAGS_LEVEL;
-        for tag in tags.iter().filter(|tag| tag.live && is_enabled) {
+        for tag in tags.iter().filter(|tag| tag.live) {
             let version = catalog.version_at(tag.name.as_str(), index);
             let last = version.and_then(|version| Some(version.live.as_ref()?.clock?.now));
             let reference = if is_manual { requested } else { last };

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     LogIndex,
-    catalog::{Catalog, JobId, Purpose, TAG_REUSE_LEVEL, codec},
+    catalog::{Catalog, JobId, Purpose, codec},
     job::{TagInputs, TagJobSpec},
     schema::{Name, TagDefinition},
     time::{local_date, zone},
@@ -133,8 +133,7 @@ impl ChangeDetector<'_> {
         // The people who refuse personalization can change without a change of the tag's inputs.
         let refusals = self.catalog.refusals_revision(Purpose::Personalization);
         let has_refusals = refusals.is_some();
-        if self.catalog.level < TAG_REUSE_LEVEL
-            || tag.live
+        if tag.live
             || reads.reads_clock
             || (has_refusals && tag.is_model_output(&summarize_tag(tag)))
             || reads.tags.iter().any(|input| self.is_live(input))

@@ -36,7 +36,12 @@ struct Leader {
 
 impl Leader {
     async fn start() -> Self {
+        Self::start_at(FEATURE_LEVEL).await
+    }
+
+    async fn start_at(level: u32) -> Self {
         let node = Alone::start().await;
+        node.propose(Command::RaiseLevel { level }).await;
         pause();
         Self {
             context: Furniture::new().context(node.raft.clone()),
@@ -146,8 +151,6 @@ async fn jobs_wait_for_the_replay_and_for_disk_space_unless_exempt() {
     let measured = free.clone();
     let disks = DiskSpace::new(vec!["data".into()], 1, move |_| Ok(measured.load(Relaxed)));
     leader.context.components_mut().room = Arc::new(disks);
-    let level = FEATURE_LEVEL;
-    leader.commit(Command::RaiseLevel { level }).await;
     let restored = RecordChange::put(PENDING_REPLAY, Expected::Any, "{}".to_owned());
     leader.commit(Command::ChangeRecords(vec![restored])).await;
     let (plain, plain_passes) = scripted("plain", |_| Ok(()));
@@ -171,6 +174,35 @@ async fn jobs_wait_for_the_replay_and_for_disk_space_unless_exempt() {
         let state = leader.status("plain").state;
         assert_eq!(state == JobState::AwaitingDiskSpace, bytes == 0);
     }
+}
+
+#[tokio::test]
+async fn jobs_wait_for_the_serving_level_unless_exempt() {
+    let mut leader = Leader::start_at(MIN_SERVING_LEVEL - 1).await;
+    let (plain, plain_passes) = scripted("plain", |_| Ok(()));
+    let (exempt, exempt_passes) = scripted("exempt", |_| Ok(()));
+    leader.spawn(plain.essential());
+    leader.spawn(exempt.at_any_level());
+    let have_run = || [&plain_passes, &exempt_passes].map(|passes| passes.load(Relaxed) > 0);
+    sleep(3 * SECOND).await;
+    assert_eq!(have_run(), [false, true]);
+
+    let level = MIN_SERVING_LEVEL;
+    leader.commit(Command::RaiseLevel { level }).await;
+    sleep(3 * SECOND).await;
+    assert_eq!(have_run(), [true, true]);
+}
+
+#[tokio::test]
+async fn requests_are_rejected_below_the_serving_level() {
+    let leader = Leader::start_at(MIN_SERVING_LEVEL - 1).await;
+    let rejected = leader.context.await_serving_level().await;
+    let kind = rejected.expect_err("too low").kind();
+    assert_eq!(kind, ErrorKind::Unavailable);
+
+    let level = MIN_SERVING_LEVEL;
+    leader.commit(Command::RaiseLevel { level }).await;
+    assert_eq!(leader.context.await_serving_level().await, Ok(()));
 }
 
 #[tokio::test]
@@ -201,6 +233,10 @@ async fn a_former_leaders_job_cannot_commit_even_if_its_node_leads_again() {
     let (first, _) = cluster.leader().await;
     let created = propose_accepted(&cluster.nodes[&first], create, None).await;
     created.expect("committed");
+    let level = FEATURE_LEVEL;
+    let raise = Command::RaiseLevel { level };
+    let raised = propose_accepted(&cluster.nodes[&first], raise, None).await;
+    raised.expect("committed");
 
     // Each job leaks its context, as a detached task would, and then hangs.
     let (leak, mut leaked) = mpsc::unbounded_channel::<Context>();

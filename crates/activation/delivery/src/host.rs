@@ -207,7 +207,7 @@ pub enum WaveCause {
     Undo,
     /// There are far more entries than usual.
     Volume,
-    /// One load would make an unusual share of all people enter. Needs feature level 8.
+    /// One load would make an unusual share of all people enter.
     Bulk,
 }
 

@@ -116,8 +116,8 @@ impl Joining {
     }
 }
 
-/// The predecessor of [`LiveRecipe`], used below [`crate::catalog::LIVE_TAGS_LEVEL`]. It supports
-/// only one aggregate of one table.
+/// The predecessor of [`LiveRecipe`], which logs below feature level 6 contain. It supports only
+/// one aggregate of one table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveBase {
     /// The log index up to which the published values include rows.

@@ -2,9 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The feature level from which a purpose, or a channel's medium, may be stated.
-pub const PURPOSES_LEVEL: u32 = 8;
-
 /// The values of a flag that mean yes, in lower case and separated by `|`.
 pub const YES_WORDS: &str = "true|yes|y|t|1|是|是的|有";
 

@@ -9,9 +9,6 @@ use crate::{
     Channel, ChannelError, Medium, Sms, callback::VENDOR_HANDLES_REPLIES, settings::Settings,
 };
 
-/// The feature level of the settings for a service's limits, replies and signed callbacks.
-pub(crate) const SERVICE_LIMITS_LEVEL: u32 = 8;
-
 /// A kind of channel.
 #[derive(Debug)]
 pub struct KindInfo {
@@ -67,7 +64,7 @@ impl KindInfo {
         self.settings.iter().filter(is_set).collect()
     }
 
-    /// Whether its calls come from a request template, which needs feature level 7.
+    /// Whether its calls come from a request template.
     pub fn has_request_template(&self) -> bool {
         self.is_robot()
             || matches!(
@@ -183,7 +180,7 @@ pub struct FieldInfo {
     pub escape: Escape,
     /// Content only: maximum length after rendering, in UTF-8 bytes; of each value in a map.
     pub max_bytes: usize,
-    /// Settings only: the feature level that it needs, if that is later than its kind's; or 0.
+    /// Settings only: the feature level that it needs; 0 if the last release knows it.
     pub level: u32,
 }
 

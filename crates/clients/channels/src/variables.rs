@@ -1,14 +1,13 @@
 //! The limits that services put on the variables of their approved templates.
 
-use crate::{Content, FieldInfo, FieldType, kind_info::SERVICE_LIMITS_LEVEL, settings::Settings};
+use crate::{Content, FieldInfo, FieldType, settings::Settings};
 
 /// The setting that replaces a service's usual limit.
 pub(crate) const VARIABLE_CHARS: FieldInfo = FieldInfo::new(
     "variable_chars",
     "Maximum characters of a variable in your account",
 )
-.of_type(FieldType::Integer)
-.since(SERVICE_LIMITS_LEVEL);
+.of_type(FieldType::Integer);
 
 /// A service's limit on each variable in the content field `params`. None may be a URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

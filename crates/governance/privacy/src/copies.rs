@@ -13,9 +13,6 @@ use tagma_core::{
 /// Length from which a literal counts as an identifier. Shorter ones match by chance.
 const LITERAL_BYTES_MIN: usize = 5;
 
-/// The level from which a receipt may list [`CopyKind::Names`].
-const NAMES_LEVEL: u32 = 8;
-
 /// The kinds of records whose bodies contain expressions that users wrote.
 const RECORD_KINDS: [&str; 7] = [
     "campaign",
@@ -143,11 +140,13 @@ pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Ve
     for (node, _) in catalog.coordinators.iter().filter(|(_, one)| one.removed) {
         add(CopyKind::RemovedCoordinator, node.to_string());
     }
-    for kind in [CopyKind::Backups, CopyKind::Exports, CopyKind::AuditLog] {
+    for kind in [
+        CopyKind::Backups,
+        CopyKind::Exports,
+        CopyKind::AuditLog,
+        CopyKind::Names,
+    ] {
         add(kind, String::new());
-    }
-    if catalog.level >= NAMES_LEVEL {
-        add(CopyKind::Names, String::new());
     }
     copies.sort();
     copies.dedup();

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use tagma_core::ErrorKind;
-use tagma_core::catalog::{Command, Member, Membership};
+use tagma_core::catalog::{Command, Expected, Member, Membership, RecordChange};
 use tokio::time::timeout;
 
 use super::harness::{
@@ -87,7 +87,7 @@ async fn a_learner_goes_without_a_vote() {
 #[tokio::test(flavor = "multi_thread")]
 async fn entries_that_somebody_may_not_know_are_refused_and_say_who() {
     let mut cluster = Cluster::new();
-    for (id, level) in [(1, 1), (2, 1), (3, 0)] {
+    for (id, level) in [(1, 9), (2, 9), (3, 8)] {
         cluster.start_at_level(id, level).await;
     }
     cluster.bootstrap([1, 2, 3]).await;
@@ -95,18 +95,19 @@ async fn entries_that_somebody_may_not_know_are_refused_and_say_who() {
     let leader = &cluster.nodes[&first];
     propose(leader, &create(), None).await;
     seen(leader, |now| now.members.iter().all(|member| member.alive)).await;
-    let newer = entry(Command::RemoveCoordinator { node: 9 });
+    let reply = RecordChange::put("reply/1", Expected::Any, "{}".to_owned());
+    let newer = entry(Command::ChangeRecords(vec![reply]));
     let error = leader.propose(&newer, None).await.expect_err("refused");
-    let behind = vec![(3, Some(0))];
-    assert_eq!(error, ProposeError::Level { needed: 1, behind });
+    let behind = vec![(3, Some(8))];
+    assert_eq!(error, ProposeError::Level { needed: 9, behind });
     assert_eq!(error.kind(), ErrorKind::Incompatible);
     assert!(
         error.to_string().contains("upgrade coordinator 3"),
         "{error}"
     );
-    propose(leader, &entry(Command::RaiseLevel { level: 1 }), None).await;
+    propose(leader, &entry(Command::RaiseLevel { level: 9 }), None).await;
     propose(leader, &newer, None).await;
-    assert!(leader.catalog().coordinators[&9].removed);
+    assert!(leader.catalog().records.contains_key("reply/1"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,7 +5,7 @@
 
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex, Message, ToMessage,
-    catalog::{Command, GOVERNANCE_LEVEL, RecordChange},
+    catalog::{Command, RecordChange},
     message,
 };
 
@@ -305,7 +305,6 @@ impl CatalogService {
     }
 
     async fn commit_changes(&self, changes: Vec<RecordChange>) -> Result<()> {
-        self.context.reaches(GOVERNANCE_LEVEL).await;
         propose_accepted(&self.context.raft, Command::ChangeRecords(changes), None)
             .await
             .map(drop)

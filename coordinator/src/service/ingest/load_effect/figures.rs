@@ -8,7 +8,7 @@ use futures::{StreamExt, future::join, stream};
 use tagma_core::{
     LogIndex,
     business_event::BusinessEvent,
-    catalog::{Catalog, Producer, ProducerId, TAG_REUSE_LEVEL},
+    catalog::{Catalog, Producer, ProducerId},
     number::Decimal,
     schema::{Name, TableKind, TableSchema},
     sql_text::{PEOPLE, quoted, string_literal},
@@ -337,9 +337,7 @@ fn added_people(catalog: &Catalog, loads: &[Producer]) -> Option<Decimal> {
     let first = written().map(|load| load.first_index).min()?;
     let last = written().map(|load| load.last_index).max()?;
     let changes = &catalog.input_changes;
-    let is_known = catalog.level >= TAG_REUSE_LEVEL
-        && changes.last_of_rows([]) < first
-        && changes.last_of_people() <= last;
+    let is_known = changes.last_of_rows([]) < first && changes.last_of_people() <= last;
     let created: u64 = loads.iter().map(|load| load.created).sum();
     is_known.then(|| Decimal::from(created.cast_signed()))
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::Mutex;
 use tagma_core::{
     LogIndex,
-    catalog::{Catalog, NEXT_FILE_LEVEL, Producer, ProducerId},
+    catalog::{Catalog, Producer, ProducerId},
     schema::{Name, TableSchema},
 };
 use tagma_macros::boxed;
@@ -48,10 +48,9 @@ fn progress(context: &Context, table: &Name) -> Option<Progress> {
     tables.0.lock().get(table).copied()
 }
 
-/// Whether a table is checked: it stores rows from outside Tagma, and the feature level suffices.
+/// Whether a table is checked: it stores rows from outside Tagma.
 fn is_checked(catalog: &Catalog, table: &TableSchema) -> bool {
-    catalog.level >= NEXT_FILE_LEVEL
-        && !table.is_manual()
+    !table.is_manual()
         && !table.is_consent()
         && table.parent_array().is_none()
         && catalog.outcomes_table.as_ref() != Some(&table.name)
@@ -101,9 +100,6 @@ pub(in crate::service) async fn check_loads(
 #[boxed]
 pub(crate) async fn check_written_tables(context: &Context) -> Result<()> {
     let catalog = context.catalog();
-    if catalog.level < NEXT_FILE_LEVEL {
-        return Ok(());
-    }
     delete_obsolete(context, &catalog).await?;
     let oldest = index_at(&catalog, now_micros() - LOOK_BACK_US);
     let names = Vec::from_iter(catalog.tables.keys().cloned());

@@ -12,8 +12,6 @@ use super::{
 };
 use crate::{LoadShare, Result, WaveCause};
 
-/// The level from which [`WaveCause::Bulk`] may be stored.
-const BULK_LEVEL: u32 = 8;
 /// A load may always cause this many entries...
 pub(super) const LOAD_LIMIT_MIN: u64 = 50;
 /// ...and one for every so many people.
@@ -72,9 +70,6 @@ impl Runner {
         {
             self.ordinary_members = self.roster.members().len() + batch.people as usize;
             return Ok(None);
-        }
-        if self.engine.host.feature_level() < BULK_LEVEL {
-            return Ok(Some(WaveCause::Volume));
         }
         Ok(Some(cause))
     }

@@ -188,15 +188,6 @@ impl CampaignRecords {
         {
             Error::require_level("topic", SAFE_DEFAULTS_LEVEL, saver.level)?;
         }
-        if spec
-            .steps
-            .iter()
-            .flat_map(|step| &step.task)
-            .any(|task| task.for_store)
-        {
-            let needed = tagma_core::catalog::accounts::STAFF_LEVEL;
-            Error::require_level("for_store", needed, saver.level)?;
-        }
         let mut edit = match &run {
             None => CampaignEdit {
                 effect: EditEffect::Draft,

@@ -17,8 +17,6 @@ use super::{
 };
 use crate::{Engine, Error, Result, codec::put_record, spec::Span};
 
-/// The feature level from which a member can store its paths in earlier versions.
-const MOVES_LEVEL: u32 = 8;
 const MEMBERS_PER_COMMIT: usize = 20_000;
 
 /// The events of the outcome rows of a move: with the version that an entry leaves, and joins.
@@ -159,7 +157,6 @@ impl Engine {
     /// `Conflict` if the campaign is a draft, has ended, or has an edit that awaits approval.
     #[tagma_macros::boxed]
     pub async fn move_to_current_version(&self, name: &str) -> Result<CampaignInfo> {
-        Error::require_level("campaign move", MOVES_LEVEL, self.host.feature_level())?;
         self.adopt_edit(name).await?;
         let unmovable = self.count_unmovable(name).await?;
         for attempt in 1.. {

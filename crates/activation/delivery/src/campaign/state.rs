@@ -218,7 +218,6 @@ struct StoredMember {
     event: EntryEvent,
     #[serde(default)]
     tie: Tie,
-    /// Needs `MOVES_LEVEL`.
     #[serde(default)]
     earlier_paths: Vec<(u16, u64)>,
 }

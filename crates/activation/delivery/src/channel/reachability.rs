@@ -4,7 +4,7 @@
 //! That is no refusal: it concerns no other channel, and ends when the person returns.
 
 use tagma_channels::{CallbackEvent, Medium, WELCOME_KIND};
-use tagma_core::{OneId, outbound::PURPOSES_LEVEL, time::MICROS_PER_SECOND};
+use tagma_core::{OneId, time::MICROS_PER_SECOND};
 use tokio::sync::OnceCell;
 
 use super::OpenChannel;
@@ -123,12 +123,6 @@ impl Engine {
                 others.push(event.clone());
                 continue;
             };
-            if host.feature_level() < PURPOSES_LEVEL {
-                // An older leader knows only opt-outs.
-                let address = address.clone();
-                others.extend((!is_reachable).then_some(CallbackEvent::OptOut { address }));
-                continue;
-            }
             let reports = self.reachability.reports(host).await?;
             let hash = reports.hash(account, address, staff.as_deref());
             let time = time_seconds.unwrap_or(host.now() / MICROS_PER_SECOND);

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use tagma_channels::{PageSignature, WecomApp};
 use tagma_core::{
-    catalog::{Expected, RecordChange, accounts::STAFF_LEVEL},
+    catalog::{Expected, RecordChange},
     message,
 };
 
@@ -97,9 +97,6 @@ impl Engine {
     /// WeCom offers only once it has verified a domain.
     #[tagma_macros::boxed]
     pub async fn save_sidebar(&self, settings: SidebarSettings) -> Result<String> {
-        if settings.linked_only {
-            Error::require_level("linked_only", STAFF_LEVEL, self.host.feature_level())?;
-        }
         let code = &settings.verification;
         if code.len() > 64 || !code.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return Err(Error::invalid(message!(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::{OneId, RowSeq, catalog::CONSENT_LEVEL, message, schema::Name};
+use tagma_core::{OneId, RowSeq, message, schema::Name};
 
 use super::{
     Choice, ConsentColumn, ConsentRules, Contact, LoadRows, Source, Statement, Subject,
@@ -118,11 +118,6 @@ impl Engine {
         Ok(rules.refusing_accounts(selection).count() as u64)
     }
 
-    fn check_lift(&self, lift: Lift<'_>) -> Result<()> {
-        Error::require_level("lift_refusal", CONSENT_LEVEL, self.host.feature_level())?;
-        checked_reason(lift.reason).map(drop)
-    }
-
     /// The statement that records a lift. It follows every stored row.
     fn lift_statement(&self, rules: &ConsentRules, lift: Lift<'_>) -> Statement {
         Statement {
@@ -143,7 +138,7 @@ impl Engine {
         lift: Lift<'_>,
         people: &[OneId],
     ) -> Result<ConsentCounts> {
-        self.check_lift(lift)?;
+        checked_reason(lift.reason)?;
         check_request_size(&[], people)?;
         let rules = self.consent_rules(Contact::anywhere(true)).await?;
         let people = self.existing_people(lift.author, people).await?;
@@ -165,7 +160,7 @@ impl Engine {
         lift: Lift<'_>,
         selection: RowSelection<'_>,
     ) -> Result<ConsentCounts> {
-        self.check_lift(lift)?;
+        checked_reason(lift.reason)?;
         let former = ConsentColumn::former(&self.host.node().catalog())?;
         match selection {
             RowSelection::Load(table, _) => self.record_column_refusals(Some(table)).await?,
@@ -220,7 +215,7 @@ impl Engine {
         addresses: &[String],
         people: &[OneId],
     ) -> Result<ConsentCounts> {
-        self.check_lift(lift)?;
+        checked_reason(lift.reason)?;
         check_request_size(addresses, people)?;
         let channel = self.open_channel(channel)?;
         let rules = self.marketing_rules(&channel).await?;

@@ -9,7 +9,7 @@ use tagma_core::{
     catalog::Purpose,
     document::flag_value,
     message,
-    outbound::{Medium, PURPOSES_LEVEL},
+    outbound::Medium,
     schema::Name,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_to_utc, utc_to_local},
 };
@@ -171,12 +171,6 @@ impl ChannelDocument {
 
     /// Rejects keys that nodes at this feature level cannot read.
     pub fn check_level(&self, level: u32) -> Result<()> {
-        if self.medium.is_some() {
-            Error::require_level("`medium`", PURPOSES_LEVEL, level)?;
-        }
-        if self.kind == tagma_channels::WELCOME_KIND {
-            Error::require_level(&self.kind, PURPOSES_LEVEL, level)?;
-        }
         for field in self.kind_info()?.settings_in(&self.settings) {
             Error::require_level(field.name, field.level, level)?;
         }

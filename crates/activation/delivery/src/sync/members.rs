@@ -31,7 +31,7 @@ pub(super) enum Presence {
     /// The service rejected the change at this time.
     AddRejected(i64),
     RemoveRejected(i64),
-    /// The member is in the set with earlier tag values. Needs feature level 7.
+    /// The member is in the set with earlier tag values.
     UpdateRejected(i64),
 }
 

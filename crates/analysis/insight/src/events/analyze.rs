@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Value,
     business_event::{BuyerType, ResolvedMetric},
-    catalog::RELATED_TABLES_LEVEL,
     insight::{
         BuyerFilter, EventCell, EventFigure, EventMeasure, EventQuery, EventSpec, EventTally,
         SeriesKind, TallySpec,
@@ -244,24 +243,7 @@ async fn plan(
             pass.split = Some(named.clone());
         }
     }
-    if point.catalog().level < RELATED_TABLES_LEVEL && plan.passes.iter().any(needs_new_workers) {
-        let problem = message!(
-            "events_needs_upgrade",
-            "new and returning buyers and `order_amount` require feature level {level}: finish \
-             the upgrade, and retry",
-            level = RELATED_TABLES_LEVEL,
-        );
-        return Err(invalid(problem));
-    }
     Ok((plan, ranges, coverage))
-}
-
-/// Whether a worker of version 0.4.0 would ignore a part of the pass.
-fn needs_new_workers(pass: &Pass) -> bool {
-    let mut sources = pass.spec.branches().flat_map(|branch| &branch.rows.sources);
-    pass.spec.buyers.is_some()
-        || !pass.first.is_empty()
-        || sources.any(|source| source.table.derivation.is_some())
 }
 
 /// Omits guests, and returns a warning for each table or event that has them.

@@ -2,7 +2,6 @@
 
 use tagma_core::{
     ErrorKind,
-    catalog::BUSINESS_EVENTS_LEVEL,
     insight::{EventMeasure, EventQuery, EventSpec, EventSplit},
     message,
     number::FLOAT_SCALE,
@@ -70,9 +69,8 @@ impl TableRows<'_> {
         let source = &mut selected.sources[0];
         let time = source.place(self.column(&clock.column)?);
         // A condition on the reference table selects among the matches, as it does in a segment.
-        let keeps_unmatched = source.join.is_some()
-            && source.columns.iter().all(|column| !column.joined)
-            && self.point.catalog().level >= BUSINESS_EVENTS_LEVEL;
+        let keeps_unmatched =
+            source.join.is_some() && source.columns.iter().all(|column| !column.joined);
         let number = query.column.as_ref().map(|column| self.number(column));
         let (value, scale) = number.transpose()?.unzip();
         let value = value.map(|column| source.place(column));

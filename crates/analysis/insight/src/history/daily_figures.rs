@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind,
     access::Label,
-    catalog::{Catalog, GOVERNANCE_LEVEL},
+    catalog::Catalog,
     schema::Name,
     time::{local_date, print_date, zone},
 };
@@ -25,7 +25,7 @@ const HOUR_US: i64 = 3_600_000_000;
 pub(super) struct DayFigures {
     pub(super) population: u64,
     pub(super) figures: BTreeMap<Name, Figures>,
-    /// Whether they were recorded on a later day. Set only from `ANALYSIS_LEVEL` on.
+    /// Whether they were recorded on a later day.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) backfilled: bool,
 }
@@ -86,9 +86,6 @@ pub fn is_snapshot_due(catalog: &Catalog, zone_name: &str, now_us: i64) -> bool 
     let Ok(today) = day_of(now_us, zone_name) else {
         return false;
     };
-    if catalog.level < GOVERNANCE_LEVEL {
-        return false;
-    }
     let is_last_hour =
         |unix_us: i64| day_of(unix_us + HOUR_US, zone_name).is_ok_and(|day| day > today);
     let record = catalog.records.get(&record_key(today));
@@ -108,8 +105,6 @@ mod tests {
     #[test]
     fn a_day_is_recorded_at_first_and_in_its_last_hour() {
         let mut catalog = Catalog::default();
-        assert!(!is_snapshot_due(&catalog, "UTC", 0), "during an upgrade");
-        catalog.level = GOVERNANCE_LEVEL;
         let (zone, mut recorded) = ("Asia/Shanghai", Vec::new());
         for quarter in 0..44 * 4 {
             let now = quarter * HOUR_US / 4;

@@ -5,10 +5,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use futures::future::try_join_all;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::{
-        ANALYSIS_LEVEL, DataObject, Expected, ObjectChange, ObjectRef, RecordAction, RecordChange,
-        codec,
-    },
+    catalog::{DataObject, Expected, ObjectChange, ObjectRef, RecordAction, RecordChange, codec},
     insight::{Group, GroupBy},
     message,
     schema::{Name, TagKind},
@@ -195,7 +192,7 @@ pub async fn record_trends(host: &dyn Host, as_of: Option<AsOf>) -> Result<(i32,
     let day = day_of(point.as_of().0, point.cluster_zone())?;
     let today = day_of(host.now(), point.cluster_zone())?;
     check_day(point, day, today)?;
-    let backfilled = day < today && point.catalog().level >= ANALYSIS_LEVEL;
+    let backfilled = day < today;
     let mut objects = Vec::new();
     for figures in all_figures(point, backfilled).await? {
         objects.push(host.put(&codec::encode(&figures)).await?);

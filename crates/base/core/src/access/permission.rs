@@ -4,10 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::{
-    BUSINESS_EVENTS_LEVEL, GOVERNANCE_LEVEL, PRIVACY_LEVEL, RECORDS_LEVEL, SLOTS_LEVEL,
-};
-
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -183,22 +179,6 @@ impl Permission {
             Self::ManageConnectors => &[Self::Load, Self::Define],
             Self::Privacy => &[Self::Lookup, Self::EditIdentity, Self::Load, Self::Export],
             _ => &[],
-        }
-    }
-
-    /// The feature level from which a stored grant may name this permission.
-    pub fn level(self) -> u32 {
-        match self {
-            Self::Deliver | Self::ManageChannels | Self::Tasks => RECORDS_LEVEL,
-            Self::ManagePolicy
-            | Self::Approve
-            | Self::SetTags
-            | Self::Collect
-            | Self::ManageConnectors => GOVERNANCE_LEVEL,
-            Self::Privacy => PRIVACY_LEVEL,
-            Self::Upload | Self::SendService => BUSINESS_EVENTS_LEVEL,
-            Self::Decide => SLOTS_LEVEL,
-            _ => 0,
         }
     }
 }

@@ -75,11 +75,6 @@ impl EventKind {
     /// The kinds whose occurrences can be the visits. The first that a cluster has applies.
     pub const VISITS: [Self; 3] = [Self::Visit, Self::Consumption, Self::Purchase];
 
-    /// Whether version 0.4.0 (feature level 7) knows this kind.
-    pub fn is_known_at_level_7(self) -> bool {
-        matches!(self, Self::Purchase | Self::Other)
-    }
-
     /// The name in documents.
     pub fn name(self) -> &'static str {
         match self {

@@ -163,13 +163,6 @@ impl MetricFormat {
     }
 }
 
-impl Metric {
-    /// Whether the metric sets `buyers`, which version 0.4.0 would ignore.
-    pub fn needs_related_tables_level(&self) -> bool {
-        matches!(&self.definition, MetricDefinition::Measure(own) if own.buyers.is_some())
-    }
-}
-
 impl EventMeasure {
     /// Whether the measure reads refund lines.
     pub fn reads_refunds(&self) -> bool {

@@ -6,9 +6,7 @@ use super::*;
 use crate::{
     LogIndex, Value,
     access::Label,
-    catalog::{
-        ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DataObject, Lineage, RELATED_TABLES_LEVEL,
-    },
+    catalog::{ApplyDocuments, Catalog, DataObject, Lineage},
     document::{Declarations, Document, ToDocument, parse_documents, parse_json_document},
     schema::{Name, Sensitivity},
     time::{last_days, local_midnight, parse_date, zone},
@@ -145,14 +143,6 @@ fn documents_survive_yaml_json_and_the_log() {
             assert_eq!(parse_documents(&node.to_yaml(), "").unwrap(), [document]);
         }
         let entry = documents(&text);
-        // With `where`, refund lines are matched to orders with a status, which needs a higher
-        // level.
-        let level = if refunds.starts_with("where") {
-            RELATED_TABLES_LEVEL
-        } else {
-            BUSINESS_EVENTS_LEVEL
-        };
-        assert_eq!(entry.level(), level);
         let bytes = rmp_serde::to_vec_named(&entry).unwrap();
         assert_eq!(
             crate::msgpack::from_slice::<ApplyDocuments>(&bytes).unwrap(),
@@ -233,7 +223,6 @@ sources: [{table: lines, amount: paid}]
     );
     assert!(resolve("given.visits").is_ok() && resolve("given.sales").is_err());
 
-    assert_eq!(documents(EVENTS).level(), 8);
     let paid_only = applied(&[TABLES, EVENT]);
     assert_eq!(paid_only.visit_event().unwrap().name.as_str(), "purchase");
     let with_services = applied(&[TABLES, EVENT, EVENTS]);

@@ -15,9 +15,6 @@ use super::{
 };
 use crate::{diagnostic::Diagnostic, error::ErrorKind, id::LogIndex, schema::Name};
 
-/// The feature level from which changes record their author.
-pub const AUTHORSHIP_LEVEL: u32 = 2;
-
 /// Where a definition is maintained.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

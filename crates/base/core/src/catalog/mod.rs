@@ -52,7 +52,7 @@ mod worker;
 
 pub use self::added_shards::{AddShards, NewShard, ShardAddition};
 pub use self::arrival_times::{ArrivalTimes, Expired};
-pub use self::authorship::{AUTHORSHIP_LEVEL, Author, LastChange, Origin};
+pub use self::authorship::{Author, LastChange, Origin};
 pub use self::backed_up::{NamedObject, Names};
 pub use self::change_people::{ChangePeople, PeopleOperation};
 pub use self::coordinator::{AddCoordinator, Coordinator};

@@ -11,9 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::{objects::ObjectRef, outcome::Refusal, state::Catalog};
 use crate::{Diagnostic, error::ErrorKind, id::LogIndex, schema::Name};
 
-/// The feature level from which records, and the permissions for them, may be proposed.
-pub const RECORDS_LEVEL: u32 = 3;
-
 /// The start of the key of the tag policy. At most one record has it.
 pub const POLICY_PREFIX: &str = "policy/";
 
@@ -119,20 +116,12 @@ impl RecordChange {
         matches!(self.document(), Some(("channel" | "campaign" | "slot", _)))
     }
 
-    /// The feature level from which it may be proposed.
+    /// The feature level from which it may be proposed; 0 if the last release can read it.
     pub(super) fn level(&self) -> u32 {
         match self.key.split_once('/') {
-            // Older versions would never complete privacy requests, such as erasures.
-            Some(("privacy", _)) => super::PRIVACY_LEVEL,
-            // Older versions neither apply these opt-outs nor remove erased people from them.
-            Some(("consent-record" | "consent-table", _)) => super::CONSENT_LEVEL,
             // Older versions neither read these records nor remove erased people from them.
             Some(("consent-statements" | "reply", _)) => super::SAFE_DEFAULTS_LEVEL,
-            // Older versions would keep these records after their table is deleted.
-            Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
-            // Older versions would not create the outcomes table.
-            Some(("slot", _)) => super::SLOTS_LEVEL,
-            _ => RECORDS_LEVEL,
+            _ => 0,
         }
     }
 

@@ -309,19 +309,3 @@ impl Catalog {
         tables
     }
 }
-
-impl ApplyDocuments {
-    /// Whether these documents have anything that needs [`RELATED_TABLES_LEVEL`].
-    pub(super) fn needs_related_tables_level(&self) -> bool {
-        let mut tables = self.tables.iter();
-        let tags = self.tags.iter().chain(&self.rederived_tags);
-        let expanded = tags.filter_map(|tag| tag.expanded_sql.as_deref());
-        let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
-        let mut words = expanded.flat_map(|sql| sql.split(is_separator));
-        tables.any(|table| table.parent.is_some() || table.guests.is_some())
-            || (self.business_events.iter()).any(BusinessEvent::uses_related_tables)
-            || words.any(|word| event_of_derived(word).is_some())
-            || (self.metrics.iter()).any(|metric| metric.needs_related_tables_level())
-            || (self.views.iter()).any(|view| view.needs_related_tables_level())
-    }
-}

@@ -84,7 +84,6 @@ pub(super) fn write(tiles: &[Tile]) -> Node {
 #[cfg(test)]
 mod tests {
     use crate::{
-        catalog::{ANALYSIS_LEVEL, ApplyDocuments},
         document::{Document, ToDocument, parse_documents},
         schema::ViewDefinition,
     };
@@ -109,11 +108,6 @@ mod tests {
             let yaml = view.to_document().to_yaml();
             let written = yaml.strip_prefix("view: v\n").expect("the name is first");
             assert_eq!(read(written).as_ref(), Ok(&view));
-            let documents = ApplyDocuments {
-                views: vec![view],
-                ..ApplyDocuments::default()
-            };
-            assert_eq!(documents.level(), ANALYSIS_LEVEL);
         }
     }
 

@@ -324,7 +324,7 @@ mod tests {
         ];
         for form in forms {
             let read = tag(&format!("tag: score\n{form}")).unwrap();
-            assert!(read.is_model_output(&Default::default()) && read.needs_row_changes_level());
+            assert!(read.is_model_output(&Default::default()));
             let decoded: TagDefinition = codec::decode(&codec::encode(&read), "tag").unwrap();
             assert_eq!(decoded, read);
             assert_eq!(tag(&read.to_document().to_yaml()).unwrap(), read);

@@ -376,13 +376,13 @@ fn limits_of_identifiers_are_read_and_printed() {
 #[test]
 fn the_default_sharing_limit_depends_on_the_normalizer_version() {
     let cases = [
-        ("", 1, (1, None, 0)),
-        ("", 2, (2, Some(20), 2)),
-        ("normalize_version: 2", 1, (2, Some(20), 2)),
-        ("normalize_version: 1", 2, (1, None, 0)),
-        ("sharing_limit: off", 2, (2, None, 2)),
-        ("sharing_limit: 7", 1, (1, Some(7), 2)),
-        ("allowed: ['0']", 1, (1, None, 2)),
+        ("", 1, (1, None)),
+        ("", 2, (2, Some(20))),
+        ("normalize_version: 2", 1, (2, Some(20))),
+        ("normalize_version: 1", 2, (1, None)),
+        ("sharing_limit: off", 2, (2, None)),
+        ("sharing_limit: 7", 1, (1, Some(7))),
+        ("allowed: ['0']", 1, (1, None)),
     ];
     let parse = |text: &str| parse_documents(text, "a.yaml");
     for (keys, default_version, expected) in cases {
@@ -392,7 +392,7 @@ fn the_default_sharing_limit_depends_on_the_normalizer_version() {
         };
         assert_eq!(parse(&spec.to_string()).expect("valid"), documents);
         let kept = spec.clone().into_type(1, default_version);
-        let found = (kept.normalize_version, kept.sharing_limit, kept.level());
+        let found = (kept.normalize_version, kept.sharing_limit);
         assert_eq!(found, expected, "{keys}");
     }
     for keys in [

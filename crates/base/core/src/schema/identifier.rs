@@ -186,12 +186,6 @@ impl IdentifierType {
     /// The version of the normalizers and the built-in blocked values that new types get.
     pub const NEWEST_VERSION: u16 = 2;
 
-    /// The feature level that normalizer version 2, `sharing_limit` and `allowed` require.
-    pub const VERSION_2_LEVEL: u32 = 2;
-
-    /// The feature level that the normalizers `md5` and `sha256` require.
-    pub const DIGESTS_LEVEL: u32 = 6;
-
     /// Whether this type is a hashed form of the type `plain`.
     pub fn is_hash_of(&self, plain: &Name) -> bool {
         let hash_of = self.hash_of.as_ref();
@@ -218,20 +212,6 @@ impl IdentifierType {
             quarantine: other.quarantine,
             sharing_limit: other.sharing_limit,
             ..self.clone()
-        }
-    }
-
-    /// The feature level from which every coordinator interprets this type in the same way.
-    pub fn level(&self) -> u32 {
-        let has_new_keys = self.sharing_limit.is_some() || !self.allowed.is_empty();
-        if self.hash_of.as_ref().is_some_and(|form| form.confirmed) {
-            crate::catalog::SAFE_DEFAULTS_LEVEL
-        } else if self.normalize.is_digest() {
-            Self::DIGESTS_LEVEL
-        } else if self.normalize_version > 1 || has_new_keys {
-            Self::VERSION_2_LEVEL
-        } else {
-            0
         }
     }
 }

@@ -13,12 +13,6 @@ use crate::{
 const SECOND_MICROS: i64 = 1_000_000;
 
 impl TagDefinition {
-    /// Whether it is a live tag of a sort that version 0.2.0 does not support. For `sql` and
-    /// `aggregate` tags this is `false`, because only planning them can decide it.
-    pub fn needs_live_tags_level(&self) -> bool {
-        self.live && !matches!(self.method(), "sql" | "aggregate")
-    }
-
     /// The first midnight after `at` in the tag's time zone.
     ///
     /// # Errors

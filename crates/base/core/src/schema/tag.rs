@@ -9,10 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Concept, Name, TagForm, TagRefresh, TagTest, UniqueText, ValueLabel};
 use crate::{
-    catalog::ROW_CHANGES_LEVEL,
     limits::TAG_HISTORY_DEFAULT,
     segment::{Expr, Warning},
-    sql_text::SqlDialect,
     sql_views::split_views,
     value::{Value, ValueType},
 };
@@ -207,7 +205,7 @@ pub struct TagDefinition {
     pub name: Name,
     /// The type of its values.
     pub kind: TagKind,
-    /// `SELECT oneid, … AS value`, after the declaration of its [`SqlDialect`] if it has one. It is
+    /// `SELECT oneid, … AS value`, after the declaration of its SQL dialect if it has one. It is
     /// empty for rule, lookalike and predicted tags.
     pub sql: String,
     /// Base, derived or business.
@@ -334,13 +332,6 @@ impl TagDefinition {
             tag: self.name.clone(),
             replacement: self.replaced_by.clone(),
         })
-    }
-
-    /// Whether it has a form or an SQL dialect that requires [`ROW_CHANGES_LEVEL`].
-    pub fn needs_row_changes_level(&self) -> bool {
-        let form = self.form.as_ref();
-        form.is_some_and(|form| form.level() == ROW_CHANGES_LEVEL)
-            || SqlDialect::split(&self.sql).0.is_some()
     }
 
     /// Whether its author wrote SQL.

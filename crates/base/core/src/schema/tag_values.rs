@@ -78,11 +78,6 @@ impl TagDefinition {
         self.kind == TagKind::Text || self.text.is_some()
     }
 
-    /// Whether it has a setting that requires [`crate::catalog::ANALYSIS_LEVEL`].
-    pub fn needs_analysis_level(&self) -> bool {
-        self.refresh.is_some() || self.text.is_some() || !self.values.is_empty()
-    }
-
     /// The known values of a category or set tag in display order: those of `values`, and then
     /// those of its rules, bins, RFM classes or manual choices.
     pub fn ordered_values(&self) -> Vec<ValueLabel> {

@@ -94,23 +94,6 @@ impl ViewDefinition {
         }
     }
 
-    /// Whether it is of a kind that version 0.2.0 cannot decode.
-    pub fn needs_analysis_level(&self) -> bool {
-        matches!(
-            self.query,
-            ViewQuery::Events(_) | ViewQuery::Paths { .. } | ViewQuery::Dashboard(_)
-        )
-    }
-
-    /// Whether it has a setting that version 0.4.0 would ignore.
-    pub fn needs_related_tables_level(&self) -> bool {
-        match &self.query {
-            ViewQuery::Retention { week_start, .. } => !week_start.is_default(),
-            ViewQuery::Events(query) => query.split_buyers || !query.week_start.is_default(),
-            _ => false,
-        }
-    }
-
     /// The metrics of an event analysis; none for another view.
     pub fn metrics(&self) -> &[MetricRef] {
         match &self.query {

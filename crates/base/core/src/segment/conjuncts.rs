@@ -106,24 +106,6 @@ impl Expr {
         found
     }
 
-    /// Whether it selects a tag version or uses `path_step()`, which need feature level 5.
-    pub fn uses_history(&self) -> bool {
-        let mut found = false;
-        self.each_value(&mut |value| {
-            found |= matches!(value, Scalar::VersionedTag(..) | Scalar::PathStep(_));
-        });
-        found
-    }
-
-    /// Whether it has a funnel across tables, which needs feature level 6.
-    pub fn has_funnel_across_tables(&self) -> bool {
-        let mut found = false;
-        self.each_value(&mut |value| {
-            found |= matches!(value, Scalar::FunnelStep(funnel) if funnel.spans_tables());
-        });
-        found
-    }
-
     /// The tags by whose values `top()` chooses people.
     pub fn ranking_tags(&self) -> BTreeSet<&Name> {
         let mut found = BTreeSet::new();

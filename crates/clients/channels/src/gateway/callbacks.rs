@@ -7,16 +7,13 @@ use tagma_core::message;
 use url::Url;
 
 use crate::{
-    Callback, CallbackEvent, CallbackReply, ChannelError, FieldInfo, ReceiptTarget, ReplyMeaning,
-    Secret, SendOptions, Status, TextReply,
+    Callback, CallbackEvent, CallbackReply, ChannelError, ReceiptTarget, ReplyMeaning, Secret,
+    SendOptions, Status, TextReply,
     callback::URL_TOKEN,
-    kind_info::SERVICE_LIMITS_LEVEL,
     kinds::phone,
     settings::{Settings, scalar},
     signature::sha256_hex,
 };
-
-pub(super) const TOKEN: FieldInfo = URL_TOKEN.since(SERVICE_LIMITS_LEVEL);
 
 /// Twilio's default and maximum for the time that a message waits in its queue.
 const TWILIO_QUEUE_SECONDS: u64 = 36_000;
@@ -45,7 +42,7 @@ pub(super) struct Callbacks {
 
 impl Callbacks {
     pub(super) fn new(settings: &Settings<'_>, format: Format) -> Result<Self, ChannelError> {
-        let token = settings.optional_secret(TOKEN.name)?;
+        let token = settings.optional_secret(URL_TOKEN.name)?;
         Ok(Self { token, format })
     }
 
@@ -179,11 +176,11 @@ fn twilio_event(fields: &BTreeMap<String, String>) -> Option<CallbackEvent> {
 impl ReplyFields {
     /// `None` if the channel receives no replies.
     pub(super) fn of(settings: &Settings<'_>) -> Result<Option<Self>, ChannelError> {
-        let keys = [TOKEN.name, "reply_address", "reply_text"];
+        let keys = [URL_TOKEN.name, "reply_address", "reply_text"];
         if keys.iter().all(|key| settings.optional(key).is_none()) {
             return Ok(None);
         }
-        settings.text(TOKEN.name)?;
+        settings.text(URL_TOKEN.name)?;
         Ok(Some(Self {
             address: settings.text("reply_address")?,
             text: settings.text("reply_text")?,

@@ -8,7 +8,7 @@ use tagma_core::{Message, message};
 use url::{Origin, Url};
 
 use super::{
-    callbacks::{self, Callbacks, Format, ReplyFields},
+    callbacks::{Callbacks, Format, ReplyFields},
     client::Gateway,
     pattern::{Pattern, Place, text_of},
     request::{Auth, RequestTemplate},
@@ -17,8 +17,10 @@ use super::{
 };
 use crate::{
     AddressType, ChannelError, Environment, FieldInfo, FieldType, KindInfo, Medium, Mode,
-    callback::VENDOR_HANDLES_REPLIES, kind_info::SERVICE_LIMITS_LEVEL, kinds::webhook,
-    settings::Settings, sms,
+    callback::{URL_TOKEN, VENDOR_HANDLES_REPLIES},
+    kinds::webhook,
+    settings::Settings,
+    sms,
 };
 
 const METHODS: &[&str] = &["POST", "PUT", "PATCH", "GET", "DELETE"];
@@ -59,13 +61,10 @@ macro_rules! fields {
             FieldInfo::new("signed_text", "Template of the text that is signed"),
             FieldInfo::new("signature_encoding", "Default: hex").one_of(ENCODINGS),
             FieldInfo::new("time_format", "The form of {{ time }}; default: rfc3339")
-                .one_of(&["rfc3339", "beijing", "beijing_digits"])
-                .since(SERVICE_LIMITS_LEVEL),
-            FieldInfo::new("base64_text", "Template of the text whose Base64 is {{ base64 }}")
-                .since(SERVICE_LIMITS_LEVEL),
+                .one_of(&["rfc3339", "beijing", "beijing_digits"]),
+            FieldInfo::new("base64_text", "Template of the text whose Base64 is {{ base64 }}"),
             FieldInfo::new("body_encoding", "Encodes the whole body, after it is signed")
-                .one_of(&["base64"])
-                .since(SERVICE_LIMITS_LEVEL),
+                .one_of(&["base64"]),
             FieldInfo::new("code_path", "JSON pointer to the response's code; default: the body"),
             FieldInfo::new("success_codes", "Separated by commas; default: any HTTP 2xx"),
             FieldInfo::new("retry_codes", "The codes of a rate limit"),
@@ -86,20 +85,17 @@ pub(crate) static SEND: KindInfo = KindInfo {
         webhook::CONCURRENCY,
         sms::SMS,
         sms::SIGN_NAME,
-        callbacks::TOKEN,
+        URL_TOKEN,
         VENDOR_HANDLES_REPLIES,
         FieldInfo::new(
             "reply_address",
             "The callback's field with the sender of a reply"
-        )
-        .since(SERVICE_LIMITS_LEVEL),
+        ),
         FieldInfo::new(
             "reply_text",
             "The callback's field with the text of a reply"
-        )
-        .since(SERVICE_LIMITS_LEVEL),
-        FieldInfo::new("reply_response", "The body that acknowledges a callback")
-            .since(SERVICE_LIMITS_LEVEL),
+        ),
+        FieldInfo::new("reply_response", "The body that acknowledges a callback"),
     ],
     content: webhook::CONTENT,
     open: |settings| Ok(Arc::new(open(settings)?)),

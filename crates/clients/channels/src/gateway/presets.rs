@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tagma_core::message;
 
 use super::{
-    callbacks::{self, Callbacks, Format},
+    callbacks::{Callbacks, Format},
     client::Gateway,
     pattern::{Pattern, Place},
     request::{Auth, RequestTemplate},
@@ -16,8 +16,12 @@ use super::{
 };
 use crate::{
     AddressType, ChannelError, Escape, FieldInfo, FieldType, KindInfo, Medium, Message, Mode, Rate,
-    Secret, VariableLimit, callback::VENDOR_HANDLES_REPLIES, kinds::webhook, settings::Settings,
-    sms, variables::VARIABLE_CHARS,
+    Secret, VariableLimit,
+    callback::{URL_TOKEN, VENDOR_HANDLES_REPLIES},
+    kinds::webhook,
+    settings::Settings,
+    sms,
+    variables::VARIABLE_CHARS,
 };
 
 const TEXT: FieldInfo = FieldInfo::new("text", "The message")
@@ -54,7 +58,7 @@ pub(crate) static TENCENT_SMS: KindInfo = KindInfo {
         FieldInfo::new("sign_name", "The approved signature (签名)").required(),
         FieldInfo::new("region", "Default: ap-guangzhou"),
         VARIABLE_CHARS,
-        callbacks::TOKEN,
+        URL_TOKEN,
         VENDOR_HANDLES_REPLIES,
         webhook::CONCURRENCY,
         FieldInfo::ENDPOINT,
@@ -89,7 +93,7 @@ pub(crate) static TWILIO_SMS: KindInfo = KindInfo {
             "The calling code of numbers without one; default: they are skipped",
         )
         .of_type(FieldType::Integer),
-        callbacks::TOKEN,
+        URL_TOKEN,
         VENDOR_HANDLES_REPLIES,
         webhook::CONCURRENCY,
         FieldInfo::ENDPOINT,

@@ -73,7 +73,7 @@ async fn the_purge_starts_at_half_of_the_deadline_and_leaves_recent_erasures_to_
     assert_eq!(receipt.request.completed, Some(began + 6 * DAY));
     assert_eq!(receipt.request.bytes_rewritten, 80);
     let copies = receipt.request.copies.iter().map(|copy| copy.kind.name());
-    let expected = ["channel", "backups", "exports", "audit_log"];
+    let expected = ["channel", "backups", "exports", "audit_log", "names"];
     assert_eq!(Vec::from_iter(copies), expected);
 }
 

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use arrow::array::{Array, AsArray, RecordBatch};
 use tagma_core::{
     ErrorKind, Message,
-    catalog::{ACCOUNT_DELETION_LEVEL, Catalog, ROW_CHANGES_LEVEL},
+    catalog::{ACCOUNT_DELETION_LEVEL, Catalog},
     message,
     quality::Reason,
     schema::{DELETED_COLUMN, TableKind, TableSchema},
@@ -26,11 +26,11 @@ pub(super) fn not_deletable(table: &TableSchema) -> Error {
     Error::new(ErrorKind::Invalid, message)
 }
 
-/// Whether each of `rows` is a deletion; empty if none is. `level` is the log's feature level.
+/// Whether each of `rows` is a deletion; empty if none is.
 ///
 /// # Errors
-/// Invalid if the column is not boolean; Conflict below [`ROW_CHANGES_LEVEL`].
-pub(super) fn flags(table: &TableSchema, rows: &RecordBatch, level: u32) -> Result<Vec<bool>> {
+/// Invalid if the column is not boolean.
+pub(super) fn flags(table: &TableSchema, rows: &RecordBatch) -> Result<Vec<bool>> {
     let column = rows.column_by_name(DELETED_COLUMN);
     let Some(column) = column.filter(|_| table.accepts_deletions()) else {
         return Ok(Vec::new());
@@ -42,13 +42,6 @@ pub(super) fn flags(table: &TableSchema, rows: &RecordBatch, level: u32) -> Resu
     };
     if flags.true_count() == 0 {
         return Ok(Vec::new());
-    }
-    if level < ROW_CHANGES_LEVEL {
-        let message = format!(
-            "deleting rows requires feature level {ROW_CHANGES_LEVEL}, and the cluster is at level \
-             {level}: upgrade all nodes first"
-        );
-        return Err(Error::new(ErrorKind::Conflict, message));
     }
     Ok(flags.iter().map(|flag| flag == Some(true)).collect())
 }

@@ -123,7 +123,7 @@ impl<'a> Preparer<'a> {
     ) -> Result<()> {
         let (rows, numbers, places) = (read.rows, read.numbers, read.places);
         let table = Arc::clone(&write.table);
-        let deleted = deletions::flags(&table, &rows, self.catalog.level)?;
+        let deleted = deletions::flags(&table, &rows)?;
         write.account_type = deletions::account_type(&table, self.catalog);
         let is_child = table.parent_key().is_some();
         let is_resolved = table.kind.is_of_people() && write.raw.people.is_none() && !is_child;

@@ -51,7 +51,6 @@ pub(super) static KIND: ConnectorKind = ConnectorKind {
     name: "bucket",
     trigger: Trigger::Schedule("*/5 * * * *"),
     created_table: None,
-    level: 0,
     settings: &[
         SettingInfo::new("url", Text)
             .required()

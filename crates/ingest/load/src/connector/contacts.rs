@@ -6,7 +6,6 @@ use serde_json::{Map, Value as Json};
 use tagma_client::Failure;
 use tagma_core::{
     Message,
-    catalog::BUSINESS_EVENTS_LEVEL,
     schema::{Name, TableSchema},
 };
 
@@ -28,7 +27,6 @@ pub(super) static WECOM: ConnectorKind = ConnectorKind {
     name: "wecom",
     trigger: DAILY,
     created_table: Some("wecom_friends"),
-    level: BUSINESS_EVENTS_LEVEL,
     settings: &account_settings("corp_id"),
     parse,
 };
@@ -37,7 +35,6 @@ pub(super) static OFFICIAL_ACCOUNT: ConnectorKind = ConnectorKind {
     name: "official_account",
     trigger: DAILY,
     created_table: Some("followers"),
-    level: BUSINESS_EVENTS_LEVEL,
     settings: &account_settings("app_id"),
     parse,
 };

@@ -175,11 +175,6 @@ impl ConnectorDocument {
         self.shares_position_with(old) && self.source.rows_digest() != old.source.rows_digest()
     }
 
-    /// Whether the settings of its kind have this key.
-    pub fn has_setting(&self, key: &str) -> bool {
-        self.keys[self.kind.name].get(key).is_some()
-    }
-
     /// Checks that its settings, and those of a requested run, suit its `table`.
     ///
     /// # Errors

@@ -37,7 +37,6 @@ pub(super) static KIND: ConnectorKind = ConnectorKind {
     name: "kafka",
     trigger: Trigger::Stream,
     created_table: None,
-    level: 0,
     settings: &[
         SettingInfo::new("brokers", List)
             .required()

@@ -28,8 +28,6 @@ pub struct ConnectorKind {
     pub trigger: Trigger,
     /// The table that it creates unless the user names another. `None`: the user declares one.
     pub created_table: Option<&'static str>,
-    /// The feature level from which every node can read its documents.
-    pub level: u32,
     /// Its settings, in the order of the form.
     pub settings: &'static [SettingInfo],
     pub(super) parse: SourceParser,

@@ -2,8 +2,6 @@
 
 use serde_json::{Value as Json, json};
 use tagma_channels::Callback;
-use tagma_core::ErrorKind;
-use tagma_delivery::spec::ChannelDocument;
 use tagma_fake_channels::{
     Fault, Response, Server,
     aliyun_sms::{self, AliyunSms},
@@ -169,18 +167,4 @@ async fn twilio_needs_a_rate_and_reports_overflow_and_stop() {
     call_back(&cluster, "main", &post(stop)).await;
     let (_, outcomes) = send(&cluster, "main", "twilio_sms").await;
     assert_eq!(outcomes, "skipped/opted_out 1");
-}
-
-#[test]
-fn a_presets_callbacks_need_feature_level_8() {
-    let mut document = json!({
-        "channel": "sms", "kind": "twilio_sms", "address": "members.phone",
-        "settings": {"account_sid": "AC1", "auth_token": "env:TOKEN", "from": "Shop"},
-    });
-    let parse = |json: &Json| ChannelDocument::from_json(&json.to_string()).unwrap();
-    parse(&document).check_level(7).unwrap();
-    document["settings"]["callback_token"] = "env:TOKEN".into();
-    let error = parse(&document).check_level(7).unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Incompatible);
-    parse(&document).check_level(8).unwrap();
 }

@@ -10,9 +10,7 @@ mod state;
 
 pub use self::change::{AccountChange, GrantChange, UserUpdate};
 pub use self::oidc::{OidcAccess, OidcChange, OidcUser, OidcUsers};
-pub use self::state::{
-    Accounts, STAFF_LEVEL, SecretHash, Token, TokenKind, User, check_account_name,
-};
+pub use self::state::{Accounts, SecretHash, Token, TokenKind, User, check_account_name};
 
 #[cfg(test)]
 mod tests;

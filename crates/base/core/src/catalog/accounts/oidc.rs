@@ -125,10 +125,7 @@ mod tests {
     use super::*;
     use crate::{
         access::Role,
-        catalog::{
-            GUARDS_LEVEL,
-            accounts::{AccountChange, Accounts},
-        },
+        catalog::accounts::{AccountChange, Accounts},
     };
 
     fn granted(scope: &str) -> OidcAccess {
@@ -162,7 +159,6 @@ mod tests {
             (granted("c"), 40, vec!["c"]),
         ] {
             let change = AccountChange::Oidc(record(access, confirmed_at, 100));
-            assert_eq!(change.level(), GUARDS_LEVEL);
             accounts.apply(&change, 50);
             assert_eq!(Vec::from_iter(accounts.scopes()), expected);
             assert!(!accounts.is_empty());

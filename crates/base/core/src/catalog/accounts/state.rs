@@ -13,10 +13,6 @@ use crate::{
     message,
 };
 
-/// The feature level from which a user can be linked to a WeCom employee, and a staff task can be
-/// assigned to a store.
-pub const STAFF_LEVEL: u32 = 8;
-
 /// Maximum length of the name of a user or token.
 const NAME_BYTES_MAX: usize = 64;
 

@@ -136,7 +136,6 @@ fn user_names_are_valid_and_unique() {
 fn a_wecom_employee_has_one_user_and_relinking_ends_its_sessions() {
     let link = |name, id: &str| update(name, |one| one.wecom_user_id = Some(id.to_owned()));
     let mut accounts = two_users();
-    assert_eq!(link("ann", "w1").level(), STAFF_LEVEL);
     accept(&mut accounts, [link("ann", "w1"), session("s")]);
     reject(&mut accounts, &link("root", "w1"), ErrorKind::AlreadyExists);
     reject(&mut accounts, &link("root", "w 2"), ErrorKind::Invalid);
@@ -292,16 +291,6 @@ fn golden_bytes_of_changes() {
         let decoded: AccountChange = codec::decode(bytes, "change").expect("stored bytes");
         assert_eq!(decoded, change);
     }
-}
-
-#[test]
-fn a_trusted_token_needs_a_feature_level() {
-    let mut change = create_token("shop", TokenKind::Standalone(Grant::of(Role::Collector)), 1);
-    assert_eq!(change.level(), 5);
-    if let AccountChange::CreateToken { token, .. } = &mut change {
-        token.trusted = true;
-    }
-    assert_eq!(change.level(), 6);
 }
 
 #[test]

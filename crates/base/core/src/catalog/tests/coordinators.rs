@@ -155,5 +155,4 @@ fn the_level_of_the_log_only_rises() {
         assert_eq!(log.catalog.level, expected);
     }
     assert_eq!(Command::Barrier.level(), 0);
-    assert_eq!(add("d", None).level(), 1);
 }

@@ -59,7 +59,7 @@ fn only_the_creation_of_a_definition_sets_its_creator() {
 }
 
 #[test]
-fn a_list_keeps_its_creator_and_needs_the_feature_level() {
+fn a_list_keeps_its_creator() {
     let keep = |actor: Option<&str>, replaces: Option<&str>, key: &str| {
         Command::KeepList(Box::new(KeepList {
             name: name("a"),
@@ -79,14 +79,6 @@ fn a_list_keeps_its_creator_and_needs_the_feature_level() {
     assert_eq!(log.apply(keep(None, Some("x"), "y")), Outcome::Done);
     let list = log.catalog.list_at("a", LogIndex(log.index));
     assert_eq!(list.expect("a list").creator, Some(account("ann")));
-
-    assert_eq!(keep(None, None, "x").level(), 0);
-    assert_eq!(keep(Some("ann"), None, "x").level(), GUARDS_LEVEL);
-    let documents = ApplyDocuments {
-        creator: Some(account("ann")),
-        ..ApplyDocuments::default()
-    };
-    assert_eq!(documents.level(), GUARDS_LEVEL);
 }
 
 #[test]

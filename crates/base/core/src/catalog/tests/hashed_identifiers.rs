@@ -21,8 +21,6 @@ fn define(log: &mut Log, documents: &[&str]) -> Outcome {
         identifiers: types.collect(),
         ..ApplyDocuments::default()
     };
-    let has_digests = (documents.identifiers.iter()).any(|one| one.normalize.is_digest());
-    assert_eq!(documents.level(), if has_digests { 6 } else { 2 });
     log.apply(Command::Apply(Box::new(documents)))
 }
 

@@ -55,8 +55,8 @@ fn define(log: &mut Log, tags: Vec<TagDefinition>, segments: Vec<SegmentDefiniti
 }
 
 fn log_with(tags: Vec<TagDefinition>) -> Log {
-    let (mut log, level) = (Log::new(), LIVE_TAGS_LEVEL);
-    log.apply(Command::RaiseLevel { level });
+    let mut log = Log::new();
+    log.apply(Command::RaiseLevel { level: 6 });
     define(&mut log, tags, Vec::new());
     log
 }

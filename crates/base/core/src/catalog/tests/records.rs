@@ -1,10 +1,7 @@
 //! Records: conditional changes, the lifetime of their objects, and their bytes.
 
 use super::*;
-use crate::{
-    access::{Grant, Permission, Role},
-    catalog::accounts::{AccountChange, GrantChange, UserUpdate},
-};
+use crate::access::{Grant, Permission, Role};
 
 fn put(key: &str, expected: Expected, body: &str) -> RecordChange {
     RecordChange::put(key, expected, body.to_owned())
@@ -93,7 +90,6 @@ fn a_policy_rejects_documents_that_were_checked_before_it() {
             }],
             ..ApplyDocuments::default()
         };
-        assert_eq!(documents.level(), GOVERNANCE_LEVEL);
         let outcome = log.apply(Command::Apply(Box::new(documents)));
         assert_eq!(outcome.is_refusal(), is_rejected);
     }
@@ -102,11 +98,11 @@ fn a_policy_rejects_documents_that_were_checked_before_it() {
 #[test]
 fn a_committed_record_is_applied_whatever_its_level() {
     let mut log = Log::new();
-    let body = r#"{"document":{"tag_alerts":{}}}"#;
-    let change = put("channel/a", Expected::Absent, body);
+    let body = "{}";
+    let change = put("reply/a", Expected::Absent, body);
     assert!(change.level() > log.catalog.level);
     assert_eq!(commit(&mut log, &[change]), Outcome::Done);
-    assert_eq!(&*log.catalog.records["channel/a"].body, body);
+    assert_eq!(&*log.catalog.records["reply/a"].body, body);
 }
 
 #[test]
@@ -119,7 +115,6 @@ fn documents_in_records_are_applied_with_definitions_or_not_at_all() {
             records: vec![record],
             ..ApplyDocuments::default()
         };
-        assert_eq!(documents.level(), RECORDS_LEVEL);
         log.apply(Command::Apply(Box::new(documents)))
     };
     let sms = |expected, body| put("channel/sms", expected, body);
@@ -144,24 +139,6 @@ fn documents_in_records_are_applied_with_definitions_or_not_at_all() {
     let outcome = apply(&mut log, vec![segment("all", Expr::All)], outdated);
     assert_eq!(refusal(outcome), ErrorKind::Conflict);
     assert!(log.catalog.segments.is_empty());
-}
-
-#[test]
-fn only_grants_that_name_a_new_permission_need_the_new_level() {
-    let level = |deny: Permission| {
-        let from = Grant::of(Role::Marketer);
-        let to = Grant {
-            deny: [deny].into(),
-            ..from.clone()
-        };
-        let update = UserUpdate {
-            grant: Some(GrantChange { from, to }),
-            ..UserUpdate::default()
-        };
-        Command::ChangeAccounts(AccountChange::UpdateUser(Box::new(update))).level()
-    };
-    assert_eq!(level(Permission::Export), 2);
-    assert_eq!(level(Permission::Deliver), RECORDS_LEVEL);
 }
 
 #[test]

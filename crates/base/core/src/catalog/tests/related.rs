@@ -61,16 +61,6 @@ fn table<'l>(log: &'l Log, name: &str) -> &'l TableSchema {
 }
 
 #[test]
-fn related_tables_need_level_8() {
-    let log = Log::new();
-    let guests = format!("{ORDERS}guests: {{by: number}}");
-    assert!(documents(&log, &[ORDERS]).level() < 8);
-    for text in [ITEMS, PRODUCTS, &guests] {
-        assert_eq!(documents(&log, &[text]).level(), 8);
-    }
-}
-
-#[test]
 fn a_child_follows_the_maximum_age_of_its_parent() {
     let mut log = shop(ORDERS);
     assert_eq!(table(&log, "items").max_age, None);

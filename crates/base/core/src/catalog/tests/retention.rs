@@ -156,8 +156,7 @@ fn history_that_a_saved_segment_reads_does_not_expire() {
         segments: vec![segment("s", expr)],
         ..Default::default()
     };
-    assert_eq!(documents.level(), crate::catalog::GOVERNANCE_LEVEL);
-    log.catalog.level = documents.level();
+    log.catalog.level = 5;
     log.apply(Command::Apply(Box::new(documents)));
     let retained = |log: &mut Log| {
         log.apply(Command::AdvanceFloor {

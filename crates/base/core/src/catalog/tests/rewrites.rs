@@ -179,7 +179,6 @@ fn the_segment_of_a_purpose_is_neither_deleted_nor_pruned() {
         ..StoredRefusals::default()
     };
     let change = Command::ChangeRecords(vec![refusals.to_change(Purpose::Sharing)]);
-    assert_eq!(change.level(), PRIVACY_LEVEL);
     assert_eq!(log.apply(change), Outcome::Done);
     let has = Purpose::ALL.map(|purpose| log.catalog.has_refusals(purpose));
     assert_eq!(has, [false, true]);

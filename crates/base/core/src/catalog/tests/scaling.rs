@@ -205,7 +205,6 @@ fn golden_bytes_of_scaling_changes() {
         ),
     ];
     for (command, golden) in golden {
-        assert_eq!(command.level(), 2);
         let entry = Entry {
             stamp: 7,
             request: None,

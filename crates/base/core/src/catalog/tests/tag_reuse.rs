@@ -32,7 +32,6 @@ fn run(log: &mut Log, is_skipped: bool) -> (JobId, Outcome) {
         skipped: BTreeSet::from_iter(is_skipped.then(|| name("t"))),
         ..PublishTags::new(job, object(&format!("tag/{}/manifest", job.0)))
     });
-    assert_eq!(publish.level() == TAG_REUSE_LEVEL, is_skipped);
     (job, log.apply(publish))
 }
 

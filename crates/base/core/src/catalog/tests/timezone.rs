@@ -18,8 +18,6 @@ fn earlier_indexes_keep_their_zone() {
         zones,
         ["UTC", "Asia/Tokyo", "Asia/Shanghai", "Asia/Shanghai"]
     );
-    let zone = String::new();
-    assert_eq!(Command::SetTimezone { zone }.level(), 6);
 }
 
 #[test]

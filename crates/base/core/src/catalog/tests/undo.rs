@@ -483,7 +483,6 @@ fn copies_belong_to_the_load_of_their_originals() {
         rows: 2,
     }];
     let entry = Command::Batch(entry);
-    assert_eq!(entry.level(), RELATED_TABLES_LEVEL);
     assert!(!world.log.apply(entry).is_refusal());
     let third = world.log.index;
     assert_eq!(

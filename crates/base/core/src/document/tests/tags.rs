@@ -32,25 +32,13 @@ fn tags_may_be_rules_or_a_column() {
 }
 
 #[test]
-fn a_dialect_is_stored_with_the_sql_and_needs_a_newer_cluster() {
+fn a_dialect_is_stored_with_the_sql() {
     let tag = only_tag("tag: t\nkind: int\ndialect: spark\nsql: SELECT 1\n");
     assert_eq!(tag.sql, "SET dialect = spark;\nSELECT 1");
     assert_eq!(
         tag,
         only_tag("tag: t\nkind: int\nsql: set DIALECT=Spark; SELECT 1")
     );
-    let level = |tag: TagDefinition| {
-        let documents = crate::catalog::ApplyDocuments {
-            tags: vec![tag],
-            ..Default::default()
-        };
-        documents.level()
-    };
-    assert_eq!(level(tag), 6);
-    for (keys, expected) in [("", 0), (", order: id", 6), (", refunds: a < 0", 6)] {
-        let text = format!("tag: t\nrfm: {{table: t, amount: a{keys}}}");
-        assert_eq!(level(only_tag(&text)), expected, "{keys}");
-    }
     for (keys, problem) in [
         ("dialect: hive\nsql: SELECT 1", "one of spark, mysql"),
         ("dialect: spark\nsource: a.b", "applies only to `sql`"),
@@ -80,14 +68,13 @@ fn tags_that_are_computed_per_person_may_be_live() {
     assert!(!only_tag(&format!("{sql}live: false\n")).live);
     assert!(only_tag(&format!("{sql}live: true\n")).live);
     refused(&format!("{sql}live: x\n"), 4, &["expected true or false"]);
-    assert!(!only_tag(&format!("{sql}live: true\n")).needs_live_tags_level());
     for method in [
         "source: profile.city",
         "rules: [{when: spent > 1, value: high}]",
         "preference: {table: orders, column: item}",
     ] {
         let tag = only_tag(&format!("tag: t\nkind: category\nlive: true\n{method}\n"));
-        assert!(tag.live && tag.needs_live_tags_level(), "{method}");
+        assert!(tag.live, "{method}");
     }
     refused(
         "tag: t\nlive: true\nlookalike: {source: is_vip, tags: [age, city]}\n",
@@ -330,8 +317,8 @@ fn tags_are_checked() {
 }
 
 #[test]
-fn refresh_text_and_values_are_read_written_and_need_level_6() {
-    use crate::{catalog::ANALYSIS_LEVEL, document::ToDocument, schema::UniqueText};
+fn refresh_text_and_values_are_read_and_written() {
+    use crate::{document::ToDocument, schema::UniqueText};
 
     let rules = "tag: t\nkind: category\nrules: [{when: a, value: new}, {when: b, value: old}]\n";
     let labeled = "values: [{value: old, display: {zh: 老客}}, {value: lost}]";
@@ -340,19 +327,9 @@ fn refresh_text_and_values_are_read_written_and_need_level_6() {
         assert_eq!(only_tag(&tag.to_document().to_yaml()), tag, "{keys}");
         assert_eq!(tag.refreshes_on_load(), keys.starts_with("refresh"));
         assert_eq!(tag.text == Some(UniqueText::Name), keys.starts_with("text"));
-        let documents = crate::catalog::ApplyDocuments {
-            tags: vec![tag],
-            ..Default::default()
-        };
-        assert_eq!(documents.level(), ANALYSIS_LEVEL, "{keys}");
     }
     let layer = only_tag(&format!("{rules}concept: layer\n"));
     assert_eq!(only_tag(&layer.to_document().to_yaml()), layer);
-    let documents = crate::catalog::ApplyDocuments {
-        tags: vec![layer],
-        ..Default::default()
-    };
-    assert_eq!(documents.level(), 8);
     let ordered = only_tag(&format!("{rules}{labeled}\n")).ordered_values();
     let values: Vec<&str> = ordered.iter().map(|one| one.value.as_str()).collect();
     assert_eq!(values, ["old", "lost", "new"]);

@@ -2,14 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::definition::{Computation, RowForm};
+use super::definition::RowForm;
 use super::lookalike::LookalikeForm;
 use super::manual::ManualForm;
 use super::model::ModelForm;
-use crate::{
-    catalog::{GOVERNANCE_LEVEL, ROW_CHANGES_LEVEL},
-    schema::{Name, TableSchema, TagKind, TagSource},
-};
+use crate::schema::{Name, TableSchema, TagKind, TagSource};
 
 /// A tag's structured definition. Its SQL, if it has any, is derived from it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,18 +39,6 @@ impl TagForm {
         match self {
             Self::Rows(form) => Some(form),
             Self::Lookalike(_) | Self::Manual(_) | Self::Model(_) => None,
-        }
-    }
-
-    /// The feature level from which nodes can read it.
-    pub fn level(&self) -> u32 {
-        let has_order_lines = self.over_rows().and_then(RowForm::order_lines).is_some();
-        if has_order_lines || matches!(self, Self::Model(_)) {
-            return ROW_CHANGES_LEVEL;
-        }
-        match self.over_rows().map(|form| &form.computation) {
-            None | Some(Computation::Recommend(_)) => GOVERNANCE_LEVEL,
-            Some(_) => 2,
         }
     }
 

@@ -27,8 +27,7 @@ use super::{
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, Environment, Escape,
     FieldInfo, FieldType, KindInfo, Limits, Medium, Message, Mode, Rate, Secret, Sent, Status,
-    callback::URL_TOKEN, kind_info::SERVICE_LIMITS_LEVEL, kinds::webhook, oauth,
-    settings::Settings,
+    callback::URL_TOKEN, kinds::webhook, oauth, settings::Settings,
 };
 
 /// The hosts at which a mailbox of Microsoft 365 submits mail, and that mailbox's quota.
@@ -72,8 +71,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
             "concurrency",
             "Maximum connections, from 1 to 64; default 8, or 3 for Microsoft 365",
         )
-        .of_type(FieldType::Integer)
-        .since(SERVICE_LIMITS_LEVEL),
+        .of_type(FieldType::Integer),
         URL_TOKEN,
         signers::SNS_TOPIC,
         signers::SENDGRID_KEY,

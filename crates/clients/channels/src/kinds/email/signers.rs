@@ -14,24 +14,20 @@ use url::Url;
 
 use super::providers::{sns_url, text};
 use crate::{
-    Callback, ChannelError, Environment, FieldInfo, Secret, http::Http,
-    kind_info::SERVICE_LIMITS_LEVEL, kinds::clock, settings::Settings,
+    Callback, ChannelError, Environment, FieldInfo, Secret, http::Http, kinds::clock,
+    settings::Settings,
 };
 
 pub(super) const SNS_TOPIC: FieldInfo = FieldInfo::new(
     "sns_topic",
     "The ARN of the SNS topic whose signed notifications are accepted",
-)
-.since(SERVICE_LIMITS_LEVEL);
+);
 pub(super) const SENDGRID_KEY: FieldInfo = FieldInfo::new(
     "sendgrid_key",
     "The public verification key of SendGrid's signed Event Webhook",
-)
-.since(SERVICE_LIMITS_LEVEL);
+);
 pub(super) const MAILGUN_KEY: FieldInfo =
-    FieldInfo::new("mailgun_key", "Mailgun's webhook signing key")
-        .secret()
-        .since(SERVICE_LIMITS_LEVEL);
+    FieldInfo::new("mailgun_key", "Mailgun's webhook signing key").secret();
 
 /// SNS waits 15 seconds for the response to its request, which can need two calls.
 const SNS_TIMEOUT: Duration = Duration::from_secs(7);

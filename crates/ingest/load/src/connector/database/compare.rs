@@ -5,7 +5,7 @@
 //! comparison can simply start again.
 
 use tagma_client::Failure;
-use tagma_core::{catalog::BUSINESS_EVENTS_LEVEL, schema::TableKind, time::MICROS_PER_DAY};
+use tagma_core::{schema::TableKind, time::MICROS_PER_DAY};
 
 use super::{
     DatabaseSource,
@@ -50,9 +50,7 @@ impl DatabaseRun<'_> {
             let last = position.comparison.as_ref();
             last.is_none_or(|last| schedule.next_after(last.started).is_some_and(has_passed))
         });
-        // Below this level, it could not be turned off.
-        let is_daily = self.job.host.catalog().level >= BUSINESS_EVENTS_LEVEL
-            && is_daily_due(self.source, self.table.kind, position, now());
+        let is_daily = is_daily_due(self.source, self.table.kind, position, now());
         Ok(is_due || is_daily || position.is_comparing)
     }
 

@@ -25,7 +25,6 @@ pub(in crate::connector) static KIND: ConnectorKind = ConnectorKind {
     name: "database",
     trigger: Trigger::Schedule("*/5 * * * *"),
     created_table: None,
-    level: 0,
     settings: &[
         SettingInfo::new("url", Text)
             .required()

@@ -7,9 +7,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use tagma_client::Failure;
 use tagma_core::{
-    ErrorKind, Message, ToMessage,
-    catalog::RELATED_TABLES_LEVEL,
-    message,
+    ErrorKind, Message, ToMessage, message,
     schema::{ColumnType, Name, TableKind, TableSchema},
     time::Zone,
 };
@@ -39,7 +37,6 @@ pub(in crate::connector) static KIND: ConnectorKind = ConnectorKind {
     name: "webhook",
     trigger: Trigger::Requests,
     created_table: None,
-    level: RELATED_TABLES_LEVEL,
     settings: &[
         SettingInfo::new("preset", Choice(&["woocommerce", "shopify"])),
         SettingInfo::new("secret", Secret).required(),

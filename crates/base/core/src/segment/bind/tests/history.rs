@@ -15,7 +15,6 @@ fn history_functions_round_trip() {
     ] {
         let tree = parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
         assert_eq!(print(&tree), text);
-        assert!(tree.uses_history(), "{text}");
     }
 }
 
@@ -56,7 +55,6 @@ fn only_a_whole_funnel_step_can_name_another_table() {
     let text = format!("funnel_step(60, events, seen, {booked}, exclude => {booked}) >= 2");
     let tree = parse(&text).expect("valid");
     assert_eq!(print(&tree), text);
-    assert!(tree.has_funnel_across_tables());
     let tables = Vec::from_iter(tree.tables().into_iter().map(|name| name.as_str()));
     assert_eq!(tables, ["bookings", "events"]);
 
