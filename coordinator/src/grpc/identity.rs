@@ -6,10 +6,7 @@ use tagma_proto::pb::identity::v1::{
     identity_service_server::IdentityService,
 };
 
-use super::{
-    convert::request_id,
-    rpc_table::{Handlers, rpc_table},
-};
+use super::{convert::request_id, rpc_table::rpc_table};
 use crate::{
     error::Result,
     service::{

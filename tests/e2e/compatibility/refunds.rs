@@ -2,11 +2,8 @@
 
 use std::fs;
 
-use anyhow::{Context, Result};
-use tagma_tests::harness::wait_until;
-
-use super::fixture::{Fixture, Origin};
-use super::script::ScriptRunner;
+use anyhow::Result;
+use tagma_tests::harness::{Server, wait_until};
 
 const TABLES: &str = "
 table: sales
@@ -47,10 +44,10 @@ m1,2025-03-01,C,3
 const MISSING: &str = "whose order is missing (1, amount 3";
 const UNCOUNTED: &str = "whose order is not counted (1, amount 20";
 
-fn expect_net_sales(runner: &mut ScriptRunner<'_>, net: i64, warnings: &[&str]) -> Result<()> {
+fn expect_net_sales(server: &Server, net: i64, warnings: &[&str]) -> Result<()> {
     wait_until(&format!("net sales of {net} with {warnings:?}"), || {
-        let found = runner
-            .run_step("tagma sql \"SELECT CAST(sum(net_amount) AS BIGINT) AS net FROM sale\"")?;
+        let sql = "SELECT CAST(sum(net_amount) AS BIGINT) AS net FROM sale";
+        let found = server.client().ask(&["sql", sql])?;
         let shown = Vec::from_iter(super::script::items(&found["warnings"]));
         let text = found["warnings"].to_string();
         let is_expected = found["rows"][0]["net"] == net
@@ -62,27 +59,29 @@ fn expect_net_sales(runner: &mut ScriptRunner<'_>, net: i64, warnings: &[&str]) 
 
 #[test]
 fn an_event_of_level_7_subtracts_the_refund_of_a_closed_order_until_it_is_applied() -> Result<()> {
-    let mut fixtures = Fixture::all()?.into_iter();
-    let fixture = fixtures.find(|fixture| fixture.directory.ends_with("v4"));
-    let work = fixture.context("no fixture v4")?.unpack()?;
-    for (name, text) in [
-        ("sales.yaml", TABLES),
-        ("sale.yaml", EVENT),
-        ("sales.csv", SALES),
-        ("repayments.csv", REPAYMENTS),
-    ] {
-        fs::write(work.path().join(name), text)?;
+    let mut server = Server::launch(Some("refunds.unmatched=return"))?;
+    server.wait_ready()?;
+    let folder = server.folder().to_owned();
+    let file = |name: &str, text: &str| -> Result<String> {
+        fs::write(folder.join(name), text)?;
+        Ok(folder.join(name).to_string_lossy().into_owned())
+    };
+    let client = server.client();
+    let event = file("sale.yaml", EVENT)?;
+    client.ask(&["apply", "-f", &file("sales.yaml", TABLES)?, &event])?;
+    for (table, rows) in [("sales", SALES), ("repayments", REPAYMENTS)] {
+        client.ask(&[
+            "load",
+            &file(&format!("{table}.csv"), rows)?,
+            "--table",
+            table,
+        ])?;
     }
-    let flags = ["--hold-feature-level"];
-    let mut runner = ScriptRunner::start(work.path(), Origin::DataDirectory, &flags)?;
-    runner.run_step("tagma apply -f sales.yaml sale.yaml")?;
-    runner.run_step("tagma load sales.csv --table sales")?;
-    runner.run_step("tagma load repayments.csv --table repayments")?;
-    expect_net_sales(&mut runner, 67, &[])?;
+    server.process().stop()?;
+    server.relaunch(None)?;
+    server.wait_ready()?;
+    expect_net_sales(&server, 67, &[MISSING, UNCOUNTED])?;
 
-    runner.run_step("tagma cluster finalize")?;
-    expect_net_sales(&mut runner, 67, &[MISSING, UNCOUNTED])?;
-
-    runner.run_step("tagma apply -f sale.yaml")?;
-    expect_net_sales(&mut runner, 87, &[MISSING])
+    server.client().ask(&["apply", "-f", &event])?;
+    expect_net_sales(&server, 87, &[MISSING])
 }

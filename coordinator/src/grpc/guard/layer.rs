@@ -125,7 +125,7 @@ where
                 Ok(caller) => caller,
                 Err(error) => return Ok(status(error).into_http()),
             };
-            if let Err(error) = guard.await_replay(rule).await {
+            if let Err(error) = guard.await_start(rule).await {
                 return Ok(status(error).into_http());
             }
             let timer = guard.slow_query.zip(rule).map(|(threshold, rule)| {
@@ -253,15 +253,17 @@ impl Guard {
         Err(error)
     }
 
-    /// Holds a request back until a restored cluster has repeated the erasures that followed its
-    /// backup. Calls that manage or repair the cluster, and those of workers, pass, because the
-    /// replay may need them.
-    async fn await_replay(&self, rule: Option<Rule>) -> Result<()> {
+    /// Holds a request back until the cluster has the feature level that it needs to serve, and a
+    /// restored cluster has repeated the erasures that followed its backup. Calls that manage the
+    /// cluster, and those of workers, pass, because both may need them. The replay may need a
+    /// repair too.
+    async fn await_start(&self, rule: Option<Rule>) -> Result<()> {
         let action = rule.map_or("", |rule| rule.action());
-        let is_exempt = action.starts_with("ClusterService/")
-            || action.starts_with("IntegrityService/")
-            || action == CALLED_BY_WORKERS;
-        if is_exempt || !is_replay_pending(&self.context.catalog()) {
+        if action.starts_with("ClusterService/") || action == CALLED_BY_WORKERS {
+            return Ok(());
+        }
+        self.context.await_serving_level().await?;
+        if action.starts_with("IntegrityService/") || !is_replay_pending(&self.context.catalog()) {
             return Ok(());
         }
         if let Some(conflict) = crate::service::mixed_people::replay_conflict(&self.context) {

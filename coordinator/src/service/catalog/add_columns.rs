@@ -247,6 +247,12 @@ impl CatalogService {
 /// guests, also ties the documents to the current definitions.
 pub(super) fn inherit(catalog: &Catalog, documents: &mut ApplyDocuments) {
     catalog.inherit(documents);
+    if tagma_store::crash::is_old_refund_rule_injected() {
+        let events = documents.business_events.iter_mut();
+        for source in events.flat_map(|event| &mut event.sources) {
+            source.matches_refunds = false;
+        }
+    }
     let mut tables = documents.tables.iter();
     if tables.any(|table| table.parent.is_some() || table.guests.is_some()) {
         // A concurrent change could otherwise leave a child table with its parent's old settings.

@@ -117,6 +117,14 @@ pub fn is_job_fault_injected(name: &str) -> bool {
         && fail::eval(JOB_FAULT, |job| job.as_deref() == Some(name)) == Some(true)
 }
 
+/// The failpoint of [`is_old_refund_rule_injected`].
+const REFUND_FAULT: &str = "refunds.unmatched";
+
+/// Whether a test has events stored as version 0.4.0 stored them, with `refunds.unmatched=return`.
+pub fn is_old_refund_rule_injected() -> bool {
+    cfg!(feature = "failpoints") && fail::eval(REFUND_FAULT, |_| ()).is_some()
+}
+
 /// The failpoint of [`injected_clock_offset_us`].
 const CLOCK_FAULT: &str = "clock.ahead";
 

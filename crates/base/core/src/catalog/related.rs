@@ -8,7 +8,7 @@ use super::{
     SAFE_DEFAULTS_LEVEL,
     command::ApplyDocuments,
     history::History,
-    level::{RELATED_TABLES_LEVEL, is_level_of_earlier_release},
+    level::RELATED_TABLES_LEVEL,
     state::{Catalog, ProducerId},
 };
 use crate::{
@@ -81,20 +81,12 @@ impl Catalog {
     }
 
     /// Completes documents before they are validated and proposed: child tables get what they
-    /// inherit, and `guests` gets its number of shards. During an upgrade, business events keep the
-    /// old rule for refunds. A changed parent's other children are updated when the entry is
-    /// applied.
+    /// inherit, and `guests` gets its number of shards. A changed parent's other children are
+    /// updated when the entry is applied.
     pub fn inherit(&self, documents: &mut ApplyDocuments) {
         let mut tables = self.with_inheritance(&documents.tables);
         tables.truncate(documents.tables.len());
         documents.tables = tables;
-        // A new cluster is exempt, because it is about to reach the newest feature level.
-        if self.level < RELATED_TABLES_LEVEL && is_level_of_earlier_release(self.level) {
-            let events = documents.business_events.iter_mut();
-            for source in events.flat_map(|event| &mut event.sources) {
-                source.matches_refunds = false;
-            }
-        }
     }
 
     /// The tables `defined`, in order, followed by their children that `defined` omits. Each has

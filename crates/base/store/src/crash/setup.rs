@@ -7,7 +7,7 @@ use std::env;
 
 use tagma_core::{ErrorKind, known_bug};
 
-use super::{CLOCK_FAULT, CRASH_POINTS, JOB_FAULT};
+use super::{CLOCK_FAULT, CRASH_POINTS, JOB_FAULT, REFUND_FAULT};
 
 /// The environment variable that [`init_crash_points`] reads.
 pub const VARIABLE: &str = "TAGMA_FAILPOINTS";
@@ -94,7 +94,7 @@ fn parse_item(item: &str) -> Result<(&str, &str), Error> {
     if actions.is_empty() {
         return Err(syntax());
     }
-    let is_fault = [CLOCK_FAULT, JOB_FAULT].contains(&name);
+    let is_fault = [CLOCK_FAULT, JOB_FAULT, REFUND_FAULT].contains(&name);
     if !CRASH_POINTS.contains(&name) && !known_bug::is_declared(name) && !is_fault {
         return Err(Error::UnknownPoint {
             name: name.to_owned(),
