@@ -41,7 +41,7 @@ fn table() -> TableSchema {
 }
 
 #[test]
-fn every_scalar_is_quoted_and_known_types_are_left_out() {
+fn keywords_are_quoted_and_known_types_are_left_out() {
     let text = render(&table(), &[1, 2], |identifier| {
         (identifier.as_str() == "crm_id").then(trimmed)
     });
@@ -49,17 +49,12 @@ fn every_scalar_is_quoted_and_known_types_are_left_out() {
 normalize: trim
 priority: 2
 ---
-table: "purchases"
+table: purchases
 kind: events
-time: "date"
-timezone: "Asia/Shanghai"
-identifiers:
-  "phone": "mobile"
-  "crm_id": "crm_id"
-columns:
-  "date": "date"
-  "yes": "int"
-  "金额": "decimal(18,2)"
+time: date
+timezone: Asia/Shanghai
+identifiers: {phone: mobile, crm_id: crm_id}
+columns: {date: date, "yes": int, 金额: "decimal(18,2)"}
 "#;
     assert_eq!(text, expected);
 }
@@ -111,14 +106,9 @@ fn a_table_of_identifiers_alone_has_no_columns() {
         ..table()
     };
     let text = render(&bare, &[1, 2], |_| None);
-    assert!(
-        text.starts_with("table: \"purchases\"\nkind: events\nevent: \"what\"\n"),
-        "{text}"
-    );
-    assert!(
-        text.contains("keep_ids: true\n") && text.ends_with("columns: {}\n"),
-        "{text}"
-    );
+    let expected = "table: purchases\nkind: events\nevent: what\n\
+        identifiers: {phone: mobile, crm_id: crm_id}\nkeep_ids: true\n";
+    assert_eq!(text, expected);
 }
 
 #[test]
@@ -130,7 +120,8 @@ fn a_reference_table_maps_no_identifiers() {
         ..table()
     };
     let text = render(&reference, &[1, 2], |_| Some(trimmed()));
-    assert!(text.contains("key: [\"yes\"]\ncolumns:\n"), "{text}");
+    assert!(text.contains("key: [\"yes\"]\n"), "{text}");
+    assert!(!text.contains("identifier"), "{text}");
     let documents = parse_documents(&text, "x").expect("understood");
     assert_eq!(documents, [Document::Table(reference)]);
 }

@@ -4,7 +4,7 @@ use std::{pin::Pin, sync::Arc};
 
 use arrow::ipc::reader::StreamReader;
 use futures::{Stream, StreamExt, stream};
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, document::declared_tables, schema::Name};
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     pb::{
@@ -65,7 +65,7 @@ pub(super) fn declare(fake: &Fake, text: &str) -> Result<Vec<catalog::Change>, S
                 types.insert(name.clone());
             }
             "table" => {
-                let table = table(&name, document);
+                let table = table(document);
                 if let Some(missing) = table
                     .identifiers
                     .iter()
@@ -143,47 +143,39 @@ fn scalar(line: &str) -> (String, String) {
     (clean(key), clean(value))
 }
 
-fn table(name: &str, document: &str) -> catalog::Table {
+fn table(document: &str) -> catalog::Table {
+    let schema = declared_tables(document).pop().expect("a table");
+    let text = |name: Option<Name>| name.map(|name| name.to_string()).unwrap_or_default();
+    let decimal_mark = schema.decimal_mark.map_or("", |mark| mark.name());
+    let date_order = schema.date_order.map_or("", |order| order.name());
     let mut table = catalog::Table {
-        name: name.to_owned(),
+        name: schema.name.to_string(),
+        kind: schema.kind.name().to_owned(),
+        time: text(schema.time),
+        event: text(schema.event),
+        version: text(schema.version),
+        timezone: schema.timezone.unwrap_or_default(),
+        key: schema.key.iter().map(Name::to_string).collect(),
+        add_columns: schema.add_columns,
+        decimal_mark: decimal_mark.to_owned(),
+        date_order: date_order.to_owned(),
         ..catalog::Table::default()
     };
-    let mut section = String::new();
-    for line in document.lines().skip(1) {
-        let (key, value) = scalar(line);
-        match (line.starts_with(' '), section.as_str(), key.as_str()) {
-            (true, "identifiers", _) => table.identifiers.push(catalog::IdentifierColumn {
-                r#type: key,
-                column: value,
-                display_name: String::new(),
-                added: false,
-            }),
-            (true, "display_names", _) => {
-                if let Some(column) = table.columns.iter_mut().find(|column| column.name == key) {
-                    column.display_name = value;
-                }
-            }
-            (true, _, _) => table.columns.push(catalog::Column {
-                name: key,
-                r#type: value,
-                ..catalog::Column::default()
-            }),
-            (false, _, "add_columns") => table.add_columns = value == "true",
-            (false, _, "decimal_mark") => table.decimal_mark = value,
-            (false, _, "date_order") => table.date_order = value,
-            (false, _, "kind") => table.kind = value,
-            (false, _, "time") => table.time = value,
-            (false, _, "event") => table.event = value,
-            (false, _, "timezone") => table.timezone = value,
-            (false, _, "version") => table.version = value,
-            (false, _, "key") => {
-                let names = value.trim_matches(['[', ']']).split(", ");
-                table.key = names
-                    .map(|name| name.trim_matches('"').to_owned())
-                    .collect();
-            }
-            (false, _, _) => section = key,
-        }
+    for (identifier, column) in &schema.identifiers {
+        table.identifiers.push(catalog::IdentifierColumn {
+            r#type: identifier.to_string(),
+            column: column.to_string(),
+            ..catalog::IdentifierColumn::default()
+        });
+    }
+    for column in &schema.columns {
+        let display_name = schema.display_names.get(&column.name);
+        table.columns.push(catalog::Column {
+            name: column.name.to_string(),
+            r#type: column.column_type.to_string(),
+            display_name: display_name.cloned().unwrap_or_default(),
+            ..catalog::Column::default()
+        });
     }
     table
 }

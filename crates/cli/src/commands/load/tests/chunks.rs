@@ -232,9 +232,8 @@ async fn a_file_of_blanks_is_read_like_the_example() {
     let unique = "identifier: \"customer_id\"\nnormalize: trim\nunique: true\nblocked: [";
     assert!(rules.starts_with(unique), "{rules}");
     let expected = "1\n---\n\
-        table: \"purchases\"\nkind: events\ntime: \"date\"\nidentifiers:\n  \
-        \"customer_id\": \"customer_id\"\ncolumns:\n  \"date\": \"date\"\n  \
-        \"number_of_cds\": \"int\"\n  \"dollar_value\": \"decimal(18,2)\"\n";
+        table: purchases\nkind: events\ntime: date\nidentifiers: {customer_id: customer_id}\n\
+        columns:\n  date: date\n  number_of_cds: int\n  dollar_value: decimal(18,2)\n";
     assert_eq!(document, expected);
     let rows = batch(&bench.loads()[0].taken[0]);
     let text = |name: &str| -> Vec<String> {
@@ -272,8 +271,7 @@ async fn parquet_values_become_the_tables_and_wrong_ones_are_dead_letters() {
     let path = bench.parquet("a.parquet", columns);
     bench.loaded(&[&path, "--time", "at"]).await;
     let document = bench.server.fake.applied.lock().expect("not poisoned")[0].clone();
-    let expected = "columns:\n  \"big\": \"int\"\n  \"x\": \"float\"\n  \
-        \"money\": \"decimal(10,2)\"\n  \"at\": \"timestamp\"\n";
+    let expected = "columns: {big: int, x: float, money: \"decimal(10,2)\", at: timestamp}\n";
     assert!(document.ends_with(expected), "{document}");
     let request = bench.loads()[0].taken[0].clone();
     assert_eq!(request.source_rows, [1]);

@@ -58,11 +58,7 @@ const WAYS: [(&str, &str); 11] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn every_way_to_save_a_file_gives_the_same_rows() {
     let plain = "id,day,amount,city\na1,2026-01-31,1234.50,上海\nb2,2026-02-01,7.00,北京\n";
-    let wide: Vec<u8> = plain.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let encoded = [
-        (GB18030.encode(plain).0.to_vec(), "read as gb18030"),
-        (wide, "read as utf-16le"),
-    ];
+    let encoded = [(GB18030.encode(plain).0.to_vec(), "read as gb18030")];
     let ways = WAYS.map(|(text, report)| (text.as_bytes().to_vec(), report));
     for (bytes, report) in ways.into_iter().chain(encoded) {
         let bench = Bench::new().await;

@@ -197,14 +197,11 @@ async fn a_table_can_be_seen_before_it_is_made() {
         "region: \"CN\"",
         "priority: 2",
         "---",
-        "table: \"t\"",
+        "table: t",
         "kind: events",
-        "time: \"day\"",
-        "identifiers:",
-        "  \"phone\": \"mobile\"",
-        "columns:",
-        "  \"day\": \"date\"",
-        "  \"n\": \"int\"",
+        "time: day",
+        "identifiers: {phone: mobile}",
+        "columns: {day: date, \"n\": int}",
     ];
     assert_eq!(data.lines().collect::<Vec<_>>(), expected);
     let tables = bench.server.fake.tables.lock().expect("not poisoned");
