@@ -196,12 +196,11 @@ pub fn bounded_message(message: String) -> String {
     without_middle(&message, &char::len_utf8, ERROR_BYTES_MAX)
 }
 
-/// A message that fits in the trailers beside `detail`. A longer one loses its middle.
-/// `is_repeated`: the details have the standard form, with a copy.
-pub fn trailer_message(message: &str, detail: &ErrorDetail, is_repeated: bool) -> String {
+/// A message that fits in the trailers beside `detail` and the copy of it in the standard details.
+/// A longer one loses its middle.
+pub fn trailer_message(message: &str, detail: &ErrorDetail) -> String {
     // Sizes are in thirds of a byte, because base64 sends three bytes of the details as four.
-    let repeated = if is_repeated { 4 } else { 0 };
-    let size = |character: char| 3 * trailer_bytes(character) + repeated * character.len_utf8();
+    let size = |character: char| 3 * trailer_bytes(character) + 4 * character.len_utf8();
     let details = 4 * (detail.encoded_len() + DETAIL_TYPE_URL.len());
     let available = (3 * TRAILER_BYTES_MAX).saturating_sub(details);
     if fitting_bytes(message.chars(), &size, available) == message.len() {
@@ -365,27 +364,21 @@ mod tests {
             let is_whole = error.message.len() <= 64 * 1024;
             assert_eq!(whole.message() == error.message, is_whole);
             let detail = detail_of(&whole).expect("a detail");
-            for is_standard in [false, true] {
-                let message = trailer_message(whole.message(), &detail, is_standard);
-                assert!(message.starts_with("unknown table `"));
-                assert!(message.ends_with("`: list the tables"));
-                // A coordinator that forwards the error changes nothing.
-                assert_eq!(trailer_message(&message, &detail, is_standard), message);
-                let details = if is_standard {
-                    standard_details(&Status::new(whole.code(), message.as_str()), &detail)
-                } else {
-                    detail.encode_to_vec()
-                };
-                let sent = Status::with_details(whole.code(), message, details.into());
-                assert!(size(&sent) < 16 * 1024 - 700, "{character}");
-            }
+            let message = trailer_message(whole.message(), &detail);
+            assert!(message.starts_with("unknown table `"));
+            assert!(message.ends_with("`: list the tables"));
+            // A coordinator that forwards the error changes nothing.
+            assert_eq!(trailer_message(&message, &detail), message);
+            let details = standard_details(&Status::new(whole.code(), message.as_str()), &detail);
+            let sent = Status::with_details(whole.code(), message, details.into());
+            assert!(size(&sent) < 16 * 1024 - 700, "{character}");
         }
     }
 
     #[test]
     fn a_list_of_problems_that_fits_in_sixteen_kibibytes_is_not_shortened() {
-        let list = "tag `spend`: unknown column `amount`\n".repeat(270);
-        assert_eq!(trailer_message(&list, &ErrorDetail::default(), false), list);
+        let list = "tag `spend`: unknown column `amount`\n".repeat(130);
+        assert_eq!(trailer_message(&list, &ErrorDetail::default()), list);
     }
 
     #[test]

@@ -31,7 +31,7 @@ impl ErrorFormat {
             detail.leader_address.clear();
         }
         if self.shortens_message {
-            let message = trailer_message(status.message(), &detail, true);
+            let message = trailer_message(status.message(), &detail);
             status = Status::new(status.code(), message);
             let written = status.add_header(trailers);
             written.expect("the message is percent-encoded");
