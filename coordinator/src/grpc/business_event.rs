@@ -361,6 +361,7 @@ fn preview(preview: EventPreview) -> pb::BusinessEventPreview {
     let statuses = figures.statuses.into_iter().map(status_total);
     let [amount, refunds, net_amount] = figures.amounts.unwrap_or_default();
     let (warnings, warning_details) = messages_to_wire(&figures.warnings);
+    let (evidence, evidence_details) = messages_to_wire(&figures.evidence);
     pb::BusinessEventPreview {
         event: Some(event(preview.described)),
         changed: preview.is_changed,
@@ -373,6 +374,8 @@ fn preview(preview: EventPreview) -> pb::BusinessEventPreview {
         net_amount,
         warnings,
         warning_details,
+        evidence,
+        evidence_details,
     }
 }
 

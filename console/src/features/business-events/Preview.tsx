@@ -7,6 +7,7 @@ import type {
   StatusTotal,
 } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { useTableName } from "@/features/sources/tableName";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Warnings } from "@/ui/Warnings";
@@ -146,6 +147,7 @@ function Statuses({ preview: { event, statuses }, choices = [], onChoose }: Prop
 
 export function Preview({ children, ...props }: Props & { children?: ReactNode }) {
   const { preview } = props;
+  const messageText = useMessageText();
   return (
     <div className={classes.columns}>
       <Stack gap="sm">
@@ -155,6 +157,11 @@ export function Preview({ children, ...props }: Props & { children?: ReactNode }
           </Text>
         )}
         <Totals {...props} />
+        {preview.evidence.map((fact, index) => (
+          <Text key={fact} size="sm" c="dimmed">
+            {messageText(fact, preview.evidenceDetails[index])}
+          </Text>
+        ))}
         <Warnings of={preview} />
         {children}
       </Stack>

@@ -81,6 +81,8 @@ export default {
   proposal_line_amount: "每行明细的金额是什么？",
   proposal_line_status: "哪一列决定某行明细是否计入？",
   proposal_cents: "“{column}”的单位是分吗？",
+  evidence_equality: "抽样的 {orders} 笔订单中，有 {matches} 笔的“{column}”等于 {formula}",
+  evidence_unused: "未使用“{column}”，它在样本中相当于销售额的 {percent}%",
   proposal_whole_units: "不是",
   proposal_hundredths: "是，除以 100",
   proposal_table_omitted: "未包含“{table}”：明细行需要商品或金额，退款需要客户、时间和金额",

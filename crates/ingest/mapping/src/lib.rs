@@ -24,5 +24,6 @@
 
 pub mod events;
 pub mod import;
+mod phrase;
 pub mod table_check;
 pub mod template;

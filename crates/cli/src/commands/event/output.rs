@@ -64,6 +64,7 @@ pub(crate) fn preview_json(
         "net_amount": text(&preview.net_amount),
         "questions": Value::from_iter(questions.iter().map(question_json)),
         "warnings": preview.warnings,
+        "evidence": preview.evidence,
     })
 }
 
@@ -137,6 +138,9 @@ pub(crate) fn describe_preview(
             "amount: {} paid, {} refunded, {} net",
             preview.amount, preview.refunds, preview.net_amount
         ));
+    }
+    for fact in &preview.evidence {
+        console.note(&format!("evidence: {fact}"));
     }
     for warning in &preview.warnings {
         console.note(&format!("warning: {warning}"));

@@ -1,18 +1,17 @@
-//! Derives the amount and the refunds of a source.
+//! Derives the amount of a source.
 
 use tagma_core::{
     Message,
-    business_event::{EventSource, Refunds, StatusClass},
+    business_event::EventSource,
     error::ServiceResult as Result,
     message,
     schema::{Name, TableSchema},
-    segment::Scalar,
     sql_text::quoted,
 };
 
 use super::{
-    formula::{Formula, TERMS_MAX, TOLERANCE, numbers, unnamed_numbers},
-    questions::{none_option, plain_option},
+    formula::{Formula, TERMS_MAX, TOLERANCE, numbers, possible_money, unnamed_numbers},
+    reconcile::{Identity, OrderAmounts, is_final},
     sample::{Sample, Spread},
     source::{SourceDraft, expression},
     words::{self, is_number, is_text},
@@ -49,9 +48,6 @@ struct Amount<'a> {
     formula: Formula<'a>,
     basis: Basis,
 }
-
-/// A possible form of refunds, as an option of the question and as a definition.
-type RefundOption = ((String, Message), Option<Refunds>);
 
 /// The columns that are named like an amount or a price, the most likely first.
 pub(super) fn money_columns(table: &TableSchema) -> Vec<&Name> {
@@ -97,8 +93,16 @@ pub fn currency_column<'t>(table: &'t TableSchema, source: &EventSource) -> Opti
     (!has_rate && !converts).then_some(column)
 }
 
+/// Whether a column has only small whole numbers besides 0, as a quantity does.
+fn is_count(sample: &Sample, name: &Name) -> bool {
+    !sample.any(&|row| {
+        let count = sample.number(name, row).abs();
+        count.fract() != 0.0 || !(1.0..=COUNT_MAX).contains(&count)
+    })
+}
+
 /// The option for a column that has the whole order's value on each line.
-fn repeated_option(column: &str, has_line_number: bool) -> (String, Message) {
+pub(super) fn repeated_option(column: &str, has_line_number: bool) -> (String, Message) {
     let text = if has_line_number {
         message!(
             "proposal_first_line",
@@ -138,65 +142,11 @@ impl<'a> Amount<'a> {
 }
 
 impl<'a> SourceDraft<'a, '_> {
-    pub(super) async fn choose_amounts(&mut self) -> Result<()> {
+    pub(super) fn choose_amounts(&mut self) -> Result<()> {
         let amount = self.choose_amount()?;
         self.choose_unit(self.table, &amount.formula, None)?;
-        let has_amount = !amount.formula.factors.is_empty() || self.child.is_some();
-        if !has_amount || self.is_refund_table || self.source.refunds.is_some() {
-            return Ok(());
-        }
-        let mut signed = amount.formula.factors.clone();
-        signed.extend(self.quantity());
-        if self.needs_order_keys() {
-            signed = Vec::from_iter(self.negative_total(&amount.formula)?);
-        }
-        let mut negative: Vec<&Name> = Vec::new();
-        for name in signed {
-            let is_negative = |name, row| self.sample.number(name, row) < 0.0;
-            let is_known = |row| negative.iter().any(|known| is_negative(known, row));
-            let has_rows = self
-                .sample
-                .any(&|row| is_negative(name, row) && !is_known(row));
-            if has_rows
-                || (negative.is_empty() && self.host.has_negative(&self.table.name, name).await?)
-            {
-                negative.push(name);
-            }
-        }
-        self.choose_refunds(&amount, &negative)?;
-        if self.has_order_keys() {
-            return Ok(());
-        }
-        self.keep_refunded_lines(&amount)
-    }
-
-    /// If each line has its own refund, a refunded line must count even without the order's total.
-    fn keep_refunded_lines(&mut self, amount: &Amount<'_>) -> Result<()> {
-        let Some(line) = &self.total_line else {
-            return Ok(());
-        };
-        let total = amount.formula.factors[0];
-        if let Some(refund) = self.line_refund(total).map(quoted) {
-            let value = format!("CASE WHEN {line} THEN {} ELSE 0 END", quoted(total));
-            self.total_line = Some(format!("({line} OR {refund} <> 0)"));
-            self.source.amount = Some(expression(&value)?);
-        }
+        self.amount = amount.formula;
         Ok(())
-    }
-
-    /// The column of the refunds, if each line of an order with this total has its own.
-    pub(super) fn line_refund(&self, total: &Name) -> Option<&Name> {
-        let Some(Refunds::Column(Scalar::Column(refund))) = &self.source.refunds else {
-            return None;
-        };
-        let name = &refund.name;
-        let sample = &self.sample;
-        let is_per_line = if sample.spread(total) == Spread::Repeated {
-            !sample.spreads(name).is_empty()
-        } else {
-            sample.any(&|row| sample.text(total, row).is_none() && sample.number(name, row) != 0.0)
-        };
-        (is_per_line && sample.spread(name) != Spread::Repeated).then_some(name)
     }
 
     /// The most likely amount of one line, beside the order's total.
@@ -210,12 +160,7 @@ impl<'a> SourceDraft<'a, '_> {
         amount.map(|amount| amount.formula.sql())
     }
 
-    /// Whether the source may have `total`.
-    fn supports_total(&self) -> bool {
-        self.host.supports_orders() && !self.is_refund_table
-    }
-
-    fn quantity(&self) -> Option<&'a Name> {
+    pub(super) fn quantity(&self) -> Option<&'a Name> {
         words::QUANTITY
             .columns(self.table, is_number)
             .first()
@@ -223,7 +168,7 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     /// The condition that selects exactly one line of every order.
-    fn first_line(&self) -> Option<String> {
+    pub(super) fn first_line(&self) -> Option<String> {
         let mut candidates = words::LINE_NUMBER
             .columns(self.table, is_number)
             .into_iter();
@@ -235,10 +180,6 @@ impl<'a> SourceDraft<'a, '_> {
         found.map(|name| format!("{} = 1", quoted(name)))
     }
 
-    fn value(&self, amount: &Amount<'_>, row: usize) -> f64 {
-        amount.formula.value(&self.sample, row)
-    }
-
     fn basis(&self, name: &Name) -> Basis {
         let table = self.table;
         let sample = &self.sample;
@@ -246,7 +187,7 @@ impl<'a> SourceDraft<'a, '_> {
         let is_paid = is_refund || words::PAID.fits(table, name);
         let is_zero =
             !sample.rows.is_empty() && !sample.any(&|row| sample.number(name, row) != 0.0);
-        if is_zero || self.is_set_flag(name) {
+        if is_zero || self.is_set_flag(name) || sample.is_share(name) {
             Basis::Unnamed
         } else if !is_paid && !words::AMOUNT.fits(table, name) {
             if words::PRICE.fits(table, name) {
@@ -254,7 +195,7 @@ impl<'a> SourceDraft<'a, '_> {
             } else {
                 Basis::Unnamed
             }
-        } else if self.is_repeated_total(name) && self.supports_total() {
+        } else if self.is_repeated_total(name) && !self.is_refund_table {
             Basis::Total
         } else if self.is_repeated_total(name) {
             self.first_line()
@@ -288,7 +229,10 @@ impl<'a> SourceDraft<'a, '_> {
             }
             amounts.push(Amount::new(&[name], basis));
         }
-        amounts.sort_by_key(|amount| amount.basis);
+        let is_other = |one: &Amount<'_>| {
+            matches!(one.basis, Basis::Named | Basis::Total) && self.name_strength(one) == 0
+        };
+        amounts.sort_by_cached_key(|amount| (amount.basis, is_other(amount)));
         let total = amounts
             .iter()
             .position(|one| self.is_paid_instead(one, &amounts[0]));
@@ -306,66 +250,147 @@ impl<'a> SourceDraft<'a, '_> {
         amounts
     }
 
+    /// How clearly its name says that an amount is the sales, from 0 to 2.
+    fn name_strength(&self, amount: &Amount<'_>) -> u8 {
+        match amount.formula.column() {
+            Some(name) if words::is_gross(self.table, name) => 0,
+            Some(name) if words::PAID.fits(self.table, name) => 2,
+            Some(name) => {
+                let roles = [words::ORDER_TOTAL, words::PLAIN_AMOUNT];
+                u8::from(roles.iter().any(|role| role.fits(self.table, name)))
+            }
+            None => 0,
+        }
+    }
+
+    /// Whether an amount belongs to the order, although the table has a row for each line.
+    fn is_of_order(&self, amount: &Amount<'_>) -> bool {
+        let is_once = |name| self.sample.spread(name) == Spread::Once;
+        amount.basis == Basis::Total || amount.formula.column().is_some_and(is_once)
+    }
+
     /// Whether `total` is what an order cost, and its `lines` add up to something else, as they do
-    /// before a discount or shipping.
+    /// before a discount or shipping. A refund that all lines repeat needs the total too.
     fn is_paid_instead(&self, total: &Amount<'_>, lines: &Amount<'_>) -> bool {
-        let differs = |rows: &Vec<usize>| {
-            let sum: f64 = rows.iter().map(|row| self.value(lines, *row)).sum();
-            let mut totals = rows.iter().map(|row| self.value(total, *row));
-            totals.all(|total| (total - sum).abs() > TOLERANCE)
-        };
-        let mut roles = [words::PAID, words::ORDER_TOTAL].into_iter();
+        let refunds = words::REFUND.columns(self.table, is_number);
+        let is_repeated = |name: &&Name| self.sample.spread(name) == Spread::Repeated;
+        let orders = OrderAmounts::new(self.table, &self.sample);
         total.basis == Basis::Total
-            && lines.basis == Basis::Named
-            && self.sample.spread(lines.formula.factors[0]) == Spread::PerLine
-            && roles.any(|role| role.fits(self.table, total.formula.factors[0]))
-            && self.sample.orders.iter().any(differs)
+            && lines.basis <= Basis::Named
+            && !self.is_of_order(lines)
+            && is_final(self.table, total.formula.factors[0])
+            && self.name_strength(total) >= self.name_strength(lines)
+            && (orders.differ(&total.formula, &lines.formula) || refunds.iter().any(is_repeated))
+    }
+
+    /// Moves the last amount of a chain of identities to the front. The chain starts at one of the
+    /// first `starts` amounts. Returns the identities that lead to the first amount.
+    fn reconcile(&self, amounts: &mut [Amount<'a>], mut starts: usize) -> Vec<Identity<'a>> {
+        let orders = OrderAmounts::new(self.table, &self.sample);
+        let bases = amounts.iter().filter(|one| one.basis <= Basis::Price);
+        let bases = bases.take(TERMS_MAX);
+        let mut all = Vec::from_iter(bases.flat_map(|one| orders.identities(&one.formula)));
+        for _ in 0..all.len() {
+            let follows = |base: &Amount<'a>, next: &Amount<'a>| {
+                let is_result = |one: &Identity<'a>| {
+                    one.base == base.formula && next.formula.column() == Some(one.result)
+                };
+                let is_allowed = match (self.is_of_order(base), self.is_of_order(next)) {
+                    (true, false) => false,
+                    (false, true) => true,
+                    _ => self.name_strength(base) < 2 || self.name_strength(next) == 2,
+                };
+                next.basis <= Basis::Total && all.iter().any(is_result) && is_allowed
+            };
+            let mut others = amounts.iter();
+            let next =
+                others.position(|next| amounts[..starts].iter().any(|one| follows(one, next)));
+            let Some(next) = next else { break };
+            amounts[..=next].rotate_right(1);
+            starts = 1;
+        }
+        all.retain(|one| amounts[0].formula.column() == Some(one.result));
+        all
+    }
+
+    /// Whether the first amount has a rival, and whether it has one that its name does not outrank.
+    /// An amount that it results from is none.
+    fn rivals(&self, amounts: &[Amount<'a>], identities: &[Identity<'a>]) -> (bool, bool) {
+        let best = &amounts[0];
+        let sample = &self.sample;
+        let orders = OrderAmounts::new(self.table, sample);
+        let rivals = Vec::from_iter(amounts[1..].iter().filter(|other| {
+            let value = |one: &Amount<'_>, row| one.formula.value(sample, row);
+            let differs = |row| (value(best, row) - value(other, row)).abs() > TOLERANCE;
+            let is_total = matches!(
+                other.basis,
+                Basis::Total | Basis::FirstLine | Basis::Repeated
+            );
+            (other.basis == best.basis || (is_total && best.basis != Basis::Paid))
+                && sample.any(&differs)
+                && identities.iter().all(|one| one.base != other.formula)
+        }));
+        let is_tied = |other: &&Amount<'_>| {
+            self.name_strength(other) >= self.name_strength(best)
+                && other
+                    .formula
+                    .column()
+                    .is_some_and(|one| !words::is_gross(self.table, one))
+                && orders.differ(&best.formula, &other.formula)
+        };
+        let needs_answer = matches!(best.basis, Basis::Named | Basis::Total)
+            && best.formula.column().is_some()
+            && identities.is_empty()
+            && rivals.iter().any(is_tied);
+        (!rivals.is_empty(), needs_answer)
     }
 
     fn choose_amount(&mut self) -> Result<Amount<'a>> {
         let mut amounts = self.amounts();
         let mut is_unclear = false;
+        let mut starts = 1;
         let basis = amounts[0].basis;
         if matches!(basis, Basis::Paid | Basis::Named | Basis::Price) && !self.is_refund_table {
             let net = amounts[0].formula.net(self.table, &self.sample);
             amounts.retain(|amount| !net.formulas.contains(&amount.formula));
+            starts = net.formulas.len();
             let formulas = net.formulas.into_iter();
             amounts.splice(0..0, formulas.map(|formula| Amount { formula, basis }));
             is_unclear = !net.is_clear;
+        }
+        let mut identities = Vec::new();
+        if !self.is_refund_table {
+            identities = self.reconcile(&mut amounts, starts);
         }
         let known = Vec::from_iter(amounts.iter().map(|amount| amount.formula.clone()));
         let further = self.further_formulas("amount", self.table, None, &known);
         let basis = Basis::Unnamed;
         amounts.extend(further.into_iter().map(|formula| Amount { formula, basis }));
         let best = &amounts[0];
-        let is_rival = |other: &Amount<'_>| {
-            let differs = |row| (self.value(best, row) - self.value(other, row)).abs() > TOLERANCE;
-            let is_total = matches!(
-                other.basis,
-                Basis::Total | Basis::FirstLine | Basis::Repeated
-            );
-            let competes = other.basis == best.basis || (is_total && best.basis != Basis::Paid);
-            competes && self.sample.any(&differs)
-        };
-        let only = best.formula.column();
-        let is_once = only.is_some_and(|only| self.sample.spread(only) == Spread::Once);
-        let has_amount_in_lines = self.child.is_some() && best.basis == Basis::Absent;
-        let is_guess = best.basis > Basis::Named && !has_amount_in_lines;
-        // No word prefers `net_amount` to `promo_amount`.
-        let rank = |one: &Amount<'_>| words::AMOUNT.rank(&[one.formula.column()?.as_str()]);
-        let is_tied = |other: &Amount<'_>| is_rival(other) && rank(other) == rank(best);
-        is_unclear |= best.basis == Basis::Named
-            && !words::ORDER_TOTAL.fits(self.table, best.formula.factors[0])
-            && rank(best).is_some()
-            && amounts[1..].iter().any(is_tied);
-        is_unclear |= self.has_unnamed_money();
-        let is_doubtful = is_unclear || is_once || is_guess || amounts[1..].iter().any(is_rival);
+        let has_amount_in_lines = self
+            .child
+            .is_some_and(|child| !money_columns(child).is_empty());
+        let is_absent = best.basis == Basis::Absent;
+        let is_guess = best.basis > Basis::Named && !(is_absent && self.child.is_some());
+        let (has_rival, is_tied) = self.rivals(&amounts, &identities);
+        is_unclear = (is_unclear && identities.is_empty())
+            || is_tied
+            || self.has_unnamed_money()
+            || (is_absent && !has_amount_in_lines && self.may_have_money(self.table, &self.sample))
+            || (best.basis == Basis::Price && self.may_lack_count(self.table, &self.sample));
+        let is_proven = !identities.is_empty();
+        let is_doubtful =
+            is_unclear || (!is_proven && (self.is_of_order(best) || is_guess || has_rival));
         let options = amounts.iter().map(Amount::option).collect();
         let text = message!("proposal_amount", "Which amount was actually paid?");
         let amount = amounts.swap_remove(self.decide("amount", text, options, is_doubtful)?);
         if is_unclear {
             self.require("amount");
         }
+        identities.retain(|one| amount.formula.column() == Some(one.result));
+        self.evidence
+            .extend(identities.first().map(Identity::evidence));
+        self.identities = identities;
         if let Some(only) = amount.formula.column() {
             self.used.push(only);
             self.total_line = if matches!(amount.basis, Basis::Total | Basis::FirstLine) {
@@ -378,7 +403,7 @@ impl<'a> SourceDraft<'a, '_> {
                 || self.total_line.is_some()
                 || (amount.basis == Basis::Unnamed && self.is_repeated_total(only))
                 || (amount.basis != Basis::Summed && self.is_order_event(only));
-            self.total = (is_total && self.supports_total()).then_some(only);
+            self.total = (is_total && !self.is_refund_table).then_some(only);
         }
         if !amount.formula.factors.is_empty() {
             self.source.amount = Some(expression(&amount.formula.sql())?);
@@ -386,8 +411,22 @@ impl<'a> SourceDraft<'a, '_> {
         Ok(amount)
     }
 
-    /// The amounts besides `known` that a question offers: the user's answer, and without names,
-    /// the products of the unnamed numbers with a count. `sample` is that of a child `table`.
+    /// Whether a table without a named amount has a number that may be one.
+    pub(super) fn may_have_money(&self, table: &TableSchema, sample: &Sample) -> bool {
+        let mut possible = possible_money(table).into_iter();
+        let has_values = |name| sample.any(&|row| sample.number(name, row).abs() > 1.0);
+        possible.any(|name| has_values(name) && !self.used.contains(&name))
+    }
+
+    /// Whether a table without a named quantity has a number that may be one.
+    pub(super) fn may_lack_count(&self, table: &TableSchema, sample: &Sample) -> bool {
+        let mut unnamed = unnamed_numbers(table).into_iter();
+        words::QUANTITY.columns(table, is_number).is_empty()
+            && unnamed.any(|name| is_count(sample, name) && !self.used.contains(&name))
+    }
+
+    /// The amounts besides `known` that a question offers: the user's answer, and the products of a
+    /// price and a count of which at least one has no telling name. `sample` is that of a child.
     pub(super) fn further_formulas(
         &self,
         topic: &str,
@@ -396,18 +435,17 @@ impl<'a> SourceDraft<'a, '_> {
         known: &[Formula<'a>],
     ) -> Vec<Formula<'a>> {
         let sample = sample.unwrap_or(&self.sample);
-        let is_count = |name| {
-            !sample.any(&|row| {
-                let count = sample.number(name, row).abs();
-                count.fract() != 0.0 || !(1.0..=COUNT_MAX).contains(&count)
-            })
-        };
-        let mut terms = numbers(table);
-        terms.retain(|_| money_columns(table).is_empty());
-        terms.truncate(TERMS_MAX);
-        let (counts, mut prices): (Vec<_>, Vec<_>) =
-            terms.into_iter().partition(|one| is_count(*one));
-        prices.retain(|name| unnamed_numbers(table).contains(name));
+        let mut counts = numbers(table);
+        counts.retain(|name| is_count(sample, name));
+        let mut prices = Vec::new();
+        if money_columns(table).is_empty() {
+            prices = possible_money(table);
+            prices.retain(|name| !counts.contains(name));
+        } else if self.may_lack_count(table, sample) {
+            prices = words::PRICE.columns(table, is_number);
+        }
+        counts.truncate(TERMS_MAX);
+        prices.truncate(TERMS_MAX);
         let mut found = Vec::new();
         for price in prices {
             let products = counts.iter().map(|count| Formula::of(&[price, count]));
@@ -421,98 +459,5 @@ impl<'a> SourceDraft<'a, '_> {
         }
         found.retain(|formula| !known.contains(formula));
         found
-    }
-
-    /// Whether the amount is what remains after the refund: the two add up to another column.
-    fn is_net_of(&self, amount: &Amount<'_>, refund: &Name) -> bool {
-        let refunded = |row| self.sample.number(refund, row).abs();
-        let is_gross = |other: &Name| {
-            !self.sample.any(&|row| {
-                let rest = self.sample.number(other, row) - self.value(amount, row);
-                refunded(row) > 0.0 && (rest - refunded(row)).abs() > TOLERANCE
-            })
-        };
-        self.sample.any(&|row| refunded(row) > 0.0)
-            && money_columns(self.table).into_iter().any(is_gross)
-    }
-
-    /// Whether negative rows may be something else than all refunds: a negative line within an
-    /// order may be a discount, and an order that is marked as refunded may have no such row.
-    fn doubts_negative_rows(&self, name: &Name) -> bool {
-        let is_negative = |row: &usize| self.sample.number(name, *row) < 0.0;
-        let mut orders = self.sample.orders.iter();
-        orders.any(|lines| lines.iter().any(is_negative) && !lines.iter().all(is_negative))
-            || self.status.is_some_and(|status| {
-                let is_refunded = |row| self.class(status, row) == Some(StatusClass::Refunded);
-                self.sample
-                    .any(&|row| !is_negative(&row) && is_refunded(row))
-            })
-    }
-
-    fn choose_refunds(&mut self, amount: &Amount<'a>, negative: &[&Name]) -> Result<()> {
-        let mut likely: Vec<RefundOption> = Vec::new();
-        let mut unlikely = Vec::new();
-        let mut has_repeated = false;
-        let named = words::REFUND.columns(self.table, is_number);
-        let mut unnamed = amount.formula.possible_deductions(self.table, &self.sample);
-        if amount.formula.factors.is_empty() {
-            unnamed = unnamed_numbers(self.table);
-            unnamed.retain(|name| self.sample.any(&|row| self.sample.number(name, row) == 0.0));
-        }
-        unnamed.retain(|name| {
-            !self.is_set_flag(name) && !amount.formula.depends_on(self.table, &self.sample, name)
-        });
-        for &name in named.iter().chain(&unnamed) {
-            let mut option = plain_option(name.as_str());
-            let mut value = quoted(name);
-            let mut is_likely =
-                named.contains(&name) && !self.is_net_of(amount, name) && !self.is_set_flag(name);
-            // A line's own refund never exceeds its amount.
-            let exceeds = |row| self.sample.number(name, row) > self.value(amount, row) + TOLERANCE;
-            let counts_once = self.total_line.is_some() || self.needs_order_keys();
-            let is_repeated = !counts_once && self.sample.spread(name) == Spread::Repeated;
-            if is_repeated {
-                let first_line = self.first_line();
-                option = repeated_option(name.as_str(), first_line.is_some());
-                match first_line {
-                    Some(first) => value = format!("CASE WHEN {first} THEN {value} END"),
-                    None => is_likely &= !self.sample.any(&exceeds),
-                }
-            }
-            has_repeated |= is_repeated;
-            let list = if is_likely {
-                &mut likely
-            } else {
-                &mut unlikely
-            };
-            list.push((option, Some(Refunds::Column(expression(&value)?))));
-            self.used.extend(named.contains(&name).then_some(name));
-        }
-        if let Some(column) = negative.first() {
-            let text = message!(
-                "proposal_negative",
-                "rows in which {column} is negative",
-                column
-            );
-            let tests = negative.iter().map(|name| format!("{} < 0", quoted(name)));
-            let refunds = Refunds::Where(expression(&Vec::from_iter(tests).join(" OR "))?);
-            likely.push((("negative".to_owned(), text), Some(refunds)));
-        }
-        let is_doubtful = has_repeated
-            || likely.len() > 1
-            || !unlikely.is_empty()
-            || negative.iter().any(|name| self.doubts_negative_rows(name));
-        likely.push((none_option(), None));
-        let (options, mut forms): (Vec<_>, Vec<_>) = likely.into_iter().chain(unlikely).unzip();
-        let text = message!(
-            "proposal_refunds",
-            "Which refunds must be subtracted from the amount?"
-        );
-        let chosen = self.decide("refunds", text, options, is_doubtful)?;
-        if !unnamed.is_empty() && named.is_empty() {
-            self.require("refunds");
-        }
-        self.source.refunds = forms.swap_remove(chosen);
-        Ok(())
     }
 }

@@ -1,6 +1,7 @@
 //! Finds the columns that only say yes or no, and decides which of their rows count.
 
 use tagma_core::{
+    business_event::StatusClass,
     error::ServiceResult as Result,
     message,
     schema::{ColumnType, Name},
@@ -12,12 +13,13 @@ use super::{
     source::SourceDraft,
     words::{self, data_columns, is_code},
 };
+use crate::phrase::Phrase;
 
 const YES: [&str; 6] = ["1", "true", "t", "y", "yes", "是"];
 const NO: [&str; 6] = ["0", "false", "f", "n", "no", "否"];
 
 /// What rules out a sale, and what makes one. A scheduled or shipped order may or may not count.
-const VOID: &str = "cancelled canceled cancel void voided deleted test 取消 作废 删除";
+const VOID: &str = "cancelled canceled cancel void voided deleted del test 取消 作废 删除";
 const PAID: &str = "paid 支付 付款";
 
 /// How a column spells its two values. `None`: the sample lacks that value.
@@ -28,9 +30,15 @@ struct Flag {
 
 /// Whether a name is one of `list`, apart from the words that make it a flag, as in `is_paid`.
 fn is_named(name: &Name, list: &str) -> bool {
-    let words = words::name_words(name.as_str());
-    let stem = words.trim_start_matches("_is_").trim_start_matches("_是否");
-    words::position_in(list, &stem.trim_end_matches("_flag_").replace('已', "")).is_some()
+    let name = Phrase::new(name.as_str()).snake;
+    let words = name
+        .split('_')
+        .filter(|word| !["is", "flag"].contains(word));
+    let mut stem = String::from_iter(words);
+    for marker in ["是否", "已", "标志", "标记"] {
+        stem = stem.replace(marker, "");
+    }
+    words::position_in(list, &stem).is_some()
 }
 
 impl<'a> SourceDraft<'a, '_> {
@@ -53,11 +61,21 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     /// Whether some person has rows with different values. Otherwise it describes the person.
-    fn varies_by_order(&self, name: &Name) -> bool {
+    pub(super) fn varies_by_order(&self, name: &Name) -> bool {
         let sample = &self.sample;
         let values = sample.distinct(name, &sample.rows).into_iter();
         let people = values.map(|value| sample.people(&sample.rows_with(name, value)).len());
         people.sum::<usize>() > sample.people(&sample.rows).len()
+    }
+
+    /// Whether a column has different values in the rows whose status may count.
+    fn divides_sales(&self, name: &Name, status: &Name) -> bool {
+        let mut rows = self.sample.rows.clone();
+        rows.retain(|row| {
+            self.class(status, *row)
+                .is_none_or(|class| class == StatusClass::Counted)
+        });
+        self.sample.distinct(name, &rows).len() > 1
     }
 
     pub(super) fn choose_flags(&mut self) -> Result<()> {
@@ -87,8 +105,14 @@ impl<'a> SourceDraft<'a, '_> {
         } else {
             ("", 0)
         };
-        let is_unexplained =
-            assumed.is_empty() && self.status.is_none() && self.varies_by_order(name);
+        // `cancel_requested` and `payment_received` may overrule a status.
+        let may_decide = [words::Role(VOID, ""), words::PAYMENT_TIME];
+        let may_decide = may_decide.iter().any(|role| role.fits(self.table, name));
+        let is_unexplained = assumed.is_empty()
+            && self.status.map_or_else(
+                || self.varies_by_order(name),
+                |status| may_decide && self.divides_sales(name, status),
+            );
         let column = quoted(name);
         let literal = |value: &String| match column_type {
             ColumnType::Text => string_literal(value),

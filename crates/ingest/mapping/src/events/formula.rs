@@ -7,6 +7,7 @@ use tagma_core::{
 };
 
 use super::{
+    amounts::money_columns,
     questions::{none_option, plain_option},
     sample::{Sample, Spread},
     words::{self, data_columns, is_number},
@@ -19,9 +20,9 @@ pub(super) const TERMS_MAX: usize = 12;
 
 /// How a discount is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Deduction {
+pub(super) enum Deduction {
     Amount,
-    /// An amount with a minus sign.
+    /// An amount with a minus sign. A charge is added in the same way.
     Negative,
     Share,
     Percent,
@@ -38,14 +39,63 @@ impl Deduction {
         Self::Factor,
     ];
 
-    /// What follows the product in a formula. `{}` stands for the column.
-    fn pattern(self) -> &'static str {
-        match self {
+    /// What follows the product in a formula.
+    pub(super) fn text(self, column: &str) -> String {
+        let pattern = match self {
             Self::Amount => "- {}",
             Self::Negative => "+ {}",
             Self::Share => "* (1 - {})",
             Self::Percent => "* (1 - {} * 0.01)",
             Self::Factor => "* {}",
+        };
+        pattern.replace("{}", column)
+    }
+
+    pub(super) fn apply(self, gross: f64, discount: Option<f64>) -> f64 {
+        let Some(discount) = discount else {
+            return gross;
+        };
+        match self {
+            Self::Amount => gross - discount,
+            Self::Negative => gross + discount,
+            Self::Share => gross * (1.0 - discount),
+            Self::Percent => gross * (1.0 - discount * 0.01),
+            Self::Factor => gross * discount,
+        }
+    }
+
+    /// How far the stored `result` of a deduction may be from the exact one.
+    pub(super) fn rounding(self, table: &TableSchema, result: &Name) -> f64 {
+        match table.column(result.as_str()).map(|one| one.column_type) {
+            _ if matches!(self, Self::Amount | Self::Negative) => 0.0,
+            Some(ColumnType::Int) => 1.0,
+            _ => 0.01,
+        }
+    }
+
+    /// The ways that the values of a column allow, the most likely first.
+    pub(super) fn possible(table: &TableSchema, sample: &Sample, name: &Name) -> &'static [Self] {
+        let number = |row| sample.number(name, row);
+        let is_within = |max| !sample.any(&|row| !(0.0..=max).contains(&number(row)));
+        let has_zero = sample.any(&|row| sample.text(name, row).is_some() && number(row) == 0.0);
+        // Shops take off a small share, so that a large one is paid.
+        let has_small = sample.any(&|row| number(row) > 0.0 && number(row) < 0.5);
+        let is_whole = !sample.any(&|row| number(row).fract() != 0.0);
+        let is_sparse = sample.any(&|row| number(row) == 0.0);
+        if is_within(1.0) && has_zero && has_small {
+            &[Self::Share]
+        } else if is_within(1.0) && !has_zero && sample.any(&|row| number(row) == 1.0) {
+            &[Self::Factor]
+        } else if is_within(1.0) {
+            &[Self::Share, Self::Factor]
+        } else if !sample.any(&|row| number(row) > 0.0) {
+            &[Self::Negative]
+        } else if words::PERCENT.fits(table, name) {
+            &[Self::Percent]
+        } else if (is_whole || !is_sparse) && is_within(100.0) && !words::MONEY.fits(table, name) {
+            &[Self::Amount, Self::Percent]
+        } else {
+            &[Self::Amount]
         }
     }
 }
@@ -102,7 +152,7 @@ impl<'a> Formula<'a> {
         is_plain.then(|| self.factors[0])
     }
 
-    fn reads(&self, name: &Name) -> bool {
+    pub(super) fn reads(&self, name: &Name) -> bool {
         self.factors.contains(&name) || self.discount.is_some_and(|(own, _)| own == name)
     }
 
@@ -110,9 +160,7 @@ impl<'a> Formula<'a> {
     pub(super) fn text(&self) -> String {
         let product = Vec::from_iter(self.factors.iter().map(|name| name.as_str())).join(" * ");
         match self.discount {
-            Some((name, how)) => {
-                format!("{product} {}", how.pattern().replace("{}", name.as_str()))
-            }
+            Some((name, how)) => format!("{product} {}", how.text(name.as_str())),
             None => product,
         }
     }
@@ -124,7 +172,7 @@ impl<'a> Formula<'a> {
         };
         let neutral = u8::from(how == Deduction::Factor);
         let discount = format!("coalesce({}, {neutral})", quoted(name));
-        format!("{product} {}", how.pattern().replace("{}", &discount))
+        format!("{product} {}", how.text(&discount))
     }
 
     pub(super) fn option(&self) -> (String, Message) {
@@ -140,32 +188,17 @@ impl<'a> Formula<'a> {
             .iter()
             .map(|name| sample.number(name, row))
             .product();
-        let discount = self
-            .discount
-            .filter(|(name, _)| sample.text(name, row).is_some());
-        let Some((name, how)) = discount else {
-            return gross;
-        };
-        let discount = sample.number(name, row);
-        match how {
-            Deduction::Amount => gross - discount,
-            Deduction::Negative => gross + discount,
-            Deduction::Share => gross * (1.0 - discount),
-            Deduction::Percent => gross * (1.0 - discount * 0.01),
-            Deduction::Factor => gross * discount,
+        match self.discount {
+            Some((name, how)) => how.apply(gross, sample.optional_number(name, row)),
+            None => gross,
         }
     }
 
     /// Whether a column has its value in every sale, apart from the rounding of a share.
     pub(super) fn equals(&self, table: &TableSchema, sample: &Sample, result: &Name) -> bool {
-        let is_share = self
+        let rounding = self
             .discount
-            .is_some_and(|(_, how)| !matches!(how, Deduction::Amount | Deduction::Negative));
-        let rounding: f64 = match table.column(result.as_str()).map(|one| one.column_type) {
-            Some(ColumnType::Int) if is_share => 1.0,
-            _ if is_share => 0.01,
-            _ => 0.0,
-        };
+            .map_or(0.0, |(_, how)| how.rounding(table, result));
         let is_sale = |row| sample.number(result, row) > 0.0 || self.value(sample, row) > TOLERANCE;
         let difference = |row| (self.value(sample, row) - sample.number(result, row)).abs();
         // Otherwise, any small count would equal some formula.
@@ -179,28 +212,17 @@ impl<'a> Formula<'a> {
             && !sample.any(&|row| is_sale(row) && grows(row))
     }
 
-    /// The ways to deduct a column that its values allow, the most likely first.
+    /// What remains after each way to deduct a column, unless that makes a sale negative.
     fn discounted(&self, table: &TableSchema, sample: &Sample, name: &'a Name) -> Vec<Self> {
-        let is_within = |max| !sample.any(&|row| !(0.0..=max).contains(&sample.number(name, row)));
-        let has_zero =
-            sample.any(&|row| sample.text(name, row).is_some() && sample.number(name, row) == 0.0);
-        let is_whole = !sample.any(&|row| sample.number(name, row).fract() != 0.0);
-        let ways: &[Deduction] = if is_within(1.0) && has_zero {
-            &[Deduction::Share]
-        } else if is_within(1.0) && sample.any(&|row| sample.number(name, row) == 1.0) {
-            &[Deduction::Factor]
-        } else if is_within(1.0) {
-            &[Deduction::Share, Deduction::Factor]
-        } else if !sample.any(&|row| sample.number(name, row) > 0.0) {
-            &[Deduction::Negative]
-        } else if words::PERCENT.fits(table, name) {
-            &[Deduction::Percent]
-        } else if is_whole && is_within(100.0) && !words::MONEY.fits(table, name) {
-            &[Deduction::Amount, Deduction::Percent]
-        } else {
-            &[Deduction::Amount]
+        let ways = Deduction::possible(table, sample, name).iter();
+        let mut all = Vec::from_iter(ways.map(|how| self.less(name, *how)));
+        let exceeds = |net: &Self| {
+            sample.any(&|row| self.value(sample, row) > 0.0 && net.value(sample, row) < 0.0)
         };
-        Vec::from_iter(ways.iter().map(|how| self.less(name, *how)))
+        if !all.iter().all(exceeds) {
+            all.retain(|net| !exceeds(net));
+        }
+        all
     }
 
     /// The simplest calculation that gives this column in every sale.
@@ -220,9 +242,18 @@ impl<'a> Formula<'a> {
 
     /// This amount, followed by what remains of it after each possible deduction.
     pub(super) fn with_deductions(&self, table: &'a TableSchema, sample: &Sample) -> Vec<Self> {
-        let deductions = self.possible_deductions(table, sample).into_iter();
+        let deductions = self.discounts(table, sample).into_iter();
         let net = deductions.flat_map(|name| self.discounted(table, sample, name));
         [self.clone()].into_iter().chain(net).collect()
+    }
+
+    /// The columns that may be discounts of this amount, the named ones first.
+    pub(super) fn discounts(&self, table: &'a TableSchema, sample: &Sample) -> Vec<&'a Name> {
+        let mut found = words::DISCOUNT.columns(table, is_number);
+        // A column of 1 and 0 only says that there was a discount.
+        found.retain(|name| sample.any(&|row| ![0.0, 1.0].contains(&sample.number(name, row))));
+        found.extend(self.possible_deductions(table, sample));
+        found
     }
 
     /// What was paid of this amount, if a column may be a discount that it still includes.
@@ -233,35 +264,37 @@ impl<'a> Formula<'a> {
         };
         let equation = self.equation(table, sample);
         let equation = equation.as_ref();
-        let named = words::DISCOUNT.columns(table, is_number);
-        let mut candidates = named
-            .iter()
-            .copied()
-            .chain(self.possible_deductions(table, sample));
-        let discount = candidates.find(|name| {
-            // A column of 1 and 0 only says that there was a discount.
-            sample.any(&|row| ![0.0, 1.0].contains(&sample.number(name, row)))
-                && !equation.unwrap_or(self).reads(name)
-        });
-        let Some(discount) = discount else {
+        let mut discounts = self.discounts(table, sample);
+        discounts.retain(|name| !equation.unwrap_or(self).reads(name));
+        let Some(&discount) = discounts.first() else {
             return clear(self.clone());
         };
-        let ways = Deduction::ALL.map(|how| self.less(discount, how));
-        let is_net = |result: &&Name| ways.iter().any(|way| way.equals(table, sample, result));
-        let is_named = named.contains(&discount);
-        if let Some(net) = numbers(table).into_iter().find(is_net).filter(|_| is_named) {
+        let is_named = words::DISCOUNT.fits(table, discount);
+        let result_of = |gross: &Self| {
+            let ways = Deduction::ALL.map(|how| gross.less(discount, how));
+            let is_net = |result: &&Name| ways.iter().any(|way| way.equals(table, sample, result));
+            numbers(table).into_iter().find(is_net).filter(|_| is_named)
+        };
+        if let Some(net) = result_of(self) {
             return clear(Self::of(&[net]));
         }
-        let is_product = self.factors.len() > 1;
-        let is_gross = is_product || equation.is_some_and(|one| one.discount.is_none());
-        let is = |role: words::Role| !is_product && role.fits(table, self.factors[0]);
-        if is(words::PAID) || (is(words::ORDER_TOTAL) && !is_gross) {
+        // The discount may be that of one unit.
+        if let [price, quantity] = self.factors[..]
+            && let Some(reduced) = result_of(&Self::of(&[price]))
+        {
+            return clear(Self::of(&[reduced, quantity]));
+        }
+        // A column that only equals a product may be one of a reduced price.
+        let is_gross = self.factors.len() > 1 || words::is_gross(table, self.factors[0]);
+        let may_be_gross = is_gross || equation.is_some_and(|one| one.discount.is_none());
+        let is = |role: words::Role| !is_gross && role.fits(table, self.factors[0]);
+        if is(words::PAID) || (is(words::ORDER_TOTAL) && !may_be_gross) {
             return clear(self.clone());
         }
-        let mut formulas = self.discounted(table, sample, discount);
-        let is_deducted = is_gross && is_named && sample.spread(discount) == Spread::PerLine;
-        // A column that equals a product may be one of a reduced price.
-        let is_clear = is_deducted && is_product && formulas.len() == 1;
+        let mut formulas = self.with_deductions(table, sample);
+        formulas.retain(|one| discounts.iter().any(|name| one.reads(name)));
+        let is_deducted = may_be_gross && is_named && sample.spread(discount) == Spread::PerLine;
+        let is_clear = is_deducted && is_gross && formulas.len() == 1;
         formulas.insert(if is_deducted { formulas.len() } else { 0 }, self.clone());
         NetAmounts { formulas, is_clear }
     }
@@ -274,6 +307,9 @@ impl<'a> Formula<'a> {
         sample: &Sample,
     ) -> Vec<&'a Name> {
         let mut found = unnamed_numbers(table);
+        let mut shares = money_columns(table);
+        shares.retain(|name| sample.is_share(name));
+        found.extend(shares);
         found.truncate(TERMS_MAX);
         found.retain(|name| {
             let number = |row| sample.number(name, row).abs();
@@ -300,6 +336,27 @@ pub(super) fn unnamed_numbers(table: &TableSchema) -> Vec<&Name> {
     let mut found = numbers(table);
     found.retain(|name| {
         !table.key.contains(name) && !links.contains(name) && !words::names_a_number(table, name)
+    });
+    found
+}
+
+/// The numbers that may be the sales of a table in which no name says so.
+pub(super) fn possible_money(table: &TableSchema) -> Vec<&Name> {
+    let unnamed = unnamed_numbers(table);
+    let is_other = |name| {
+        let mut roles = [
+            words::DISCOUNT,
+            words::CHARGE,
+            words::REFUND,
+            words::QUANTITY,
+        ]
+        .into_iter();
+        roles.any(|role| role.fits(table, name))
+    };
+    let mut found = numbers(table);
+    found.retain(|name| {
+        let is_named = words::MONEY.fits(table, name) || words::LIST_PRICE.fits(table, name);
+        unnamed.contains(name) || (is_named && !is_other(*name))
     });
     found
 }

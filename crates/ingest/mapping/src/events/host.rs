@@ -3,7 +3,6 @@
 use async_trait::async_trait;
 use tagma_core::{
     Value,
-    catalog::RELATED_TABLES_LEVEL,
     error::ServiceResult as Result,
     schema::Name,
     sql_text::{count_in, quoted, string_literal},
@@ -21,9 +20,6 @@ pub type ValueCounts = Vec<(Option<String>, u64)>;
 /// The rows that the caller may see, at one log index.
 #[async_trait]
 pub trait Host: Send + Sync {
-    /// Whether a definition may have `total`, `lines` and lookups through other lookups.
-    fn supports_orders(&self) -> bool;
-
     /// The rows of some people. Each has the OneID, followed by `columns`.
     async fn sample(&self, table: &Name, columns: &[&Name]) -> Result<Vec<Vec<Value>>>;
 
@@ -42,9 +38,6 @@ pub trait Host: Send + Sync {
 pub trait Select: Send + Sync {
     /// The rows of a small result.
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>>;
-
-    /// The cluster's feature level.
-    fn level(&self) -> u32;
 }
 
 /// The [`Host`] of a cluster.
@@ -64,10 +57,6 @@ pub(super) fn text_in(row: &[Value], column: usize) -> Option<String> {
 
 #[async_trait]
 impl Host for SqlHost<'_> {
-    fn supports_orders(&self) -> bool {
-        self.0.level() >= RELATED_TABLES_LEVEL
-    }
-
     async fn sample(&self, table: &Name, columns: &[&Name]) -> Result<Vec<Vec<Value>>> {
         let table = quoted(table);
         let total = count(self.0, &format!("SELECT count(*) FROM {table}")).await?;

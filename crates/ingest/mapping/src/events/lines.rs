@@ -77,6 +77,7 @@ fn named_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> (Vec<Formula<'a
     if prices.is_empty() {
         prices = words::LIST_PRICE.columns(child, is_number);
     }
+    prices.retain(|name| !sample.is_share(name));
     let mut named = words::AMOUNT.columns(child, is_number);
     // `total_price` is named like both.
     let unit_price = prices.iter().copied().find(|name| !named.contains(name));
@@ -179,9 +180,13 @@ impl<'a> SourceDraft<'a, '_> {
     ) -> Result<Option<Scalar>> {
         let (named, has_rival) = named_amounts(child, sample);
         let net = named.first().map(|best| best.net(child, sample));
-        let is_unclear = net
-            .as_ref()
-            .map_or(self.has_unnamed_money(), |net| !net.is_clear);
+        let is_price = named.first().and_then(Formula::column);
+        let is_price = is_price
+            .is_some_and(|one| !words::AMOUNT.fits(child, one) && !words::PAID.fits(child, one));
+        let is_unclear = match &net {
+            Some(net) => !net.is_clear || (is_price && self.may_lack_count(child, sample)),
+            None => self.has_unnamed_money() || self.may_have_money(child, sample),
+        };
         let mut candidates = net.map(|net| net.formulas).unwrap_or_default();
         candidates.extend(named.into_iter().chain([Formula::default()]));
         candidates.extend(numbers(child).into_iter().map(|name| Formula::of(&[name])));
@@ -204,6 +209,7 @@ impl<'a> SourceDraft<'a, '_> {
         if !has_total {
             self.choose_unit(child, amount, Some(sample))?;
         }
+        self.compare_lines(child, sample, amount);
         let has_amount = !amount.factors.is_empty();
         has_amount.then(|| expression(&amount.sql())).transpose()
     }

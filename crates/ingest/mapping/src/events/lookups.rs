@@ -13,6 +13,7 @@ use super::{
     sample::{Sample, match_percent},
     words::{self, data_columns, is_code},
 };
+use crate::phrase::Phrase;
 
 /// The percentage of a column's values that must be keys of a table with another key name.
 pub(super) const MATCH_PERCENT_MIN: usize = 50;
@@ -65,7 +66,7 @@ impl Linker<'_> {
             cached = Some(sample);
         }
         let mut next = 0;
-        while self.host.supports_orders() && next < part.lookups(event).len() {
+        while next < part.lookups(event).len() {
             let earlier = part.lookups(event)[next].table.clone();
             if let Some(earlier) = self.saved.tables.iter().find(|one| one.name == earlier) {
                 self.link_through(event, part, earlier).await?;
@@ -157,9 +158,9 @@ pub(super) fn link_columns<'t>(table: &'t TableSchema, reference: &TableSchema) 
 /// Whether a column is named like the ID of a table, whose singular name may have a prefix:
 /// `product_id` for `pms_product`.
 fn is_id_of(column: &Name, table: &str) -> bool {
-    let column = words::name_words(column.as_str());
-    let subject = column.strip_suffix("_id_").filter(|one| !one.is_empty());
-    subject.is_some_and(|one| words::name_words(table).ends_with(&format!("{one}_")))
+    let column = Phrase::new(column.as_str());
+    let subject = column.compact.strip_suffix("id");
+    column.last_word() == "id" && subject.is_some_and(|one| Phrase::new(table).ends_with(one))
 }
 
 /// The lookup by whichever of `columns` matches the most keys of `reference`.

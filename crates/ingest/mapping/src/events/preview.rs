@@ -34,6 +34,8 @@ pub struct Preview {
     pub amounts: Option<[String; 3]>,
     /// Rows that deserve attention.
     pub warnings: Vec<Message>,
+    /// That of a proposal: see [`Proposal::evidence`](super::Proposal::evidence).
+    pub evidence: Vec<Message>,
 }
 
 /// The rows of a source that have one status.

@@ -49,6 +49,8 @@ pub struct Proposal {
     pub questions: Vec<Question>,
     /// What the definition omits.
     pub warnings: Vec<Message>,
+    /// The equations that the sample shows between the amounts, and the amounts that are not used.
+    pub evidence: Vec<Message>,
 }
 
 /// What a table contributes to a purchase.
@@ -275,6 +277,7 @@ pub async fn propose(
         event,
         samples: BTreeMap::new(),
         warnings,
+        evidence: Vec::new(),
         questionnaire: Questionnaire {
             answers: &request.answers,
             questions: Vec::new(),
@@ -298,7 +301,7 @@ pub async fn propose(
         }
         // As its document will say when it is saved.
         let source = &mut draft.event.sources[source];
-        source.matches_refunds = host.supports_orders() && source.can_match_refunds();
+        source.matches_refunds = source.can_match_refunds();
     }
     draft
         .event
@@ -312,6 +315,7 @@ pub async fn propose(
         event: draft.event,
         questions,
         warnings: draft.warnings,
+        evidence: draft.evidence,
     }))
 }
 
@@ -322,6 +326,7 @@ pub(super) struct EventDraft<'a> {
     /// Of the sources that were derived, by position.
     pub(super) samples: BTreeMap<usize, Sample>,
     warnings: Vec<Message>,
+    evidence: Vec<Message>,
     pub(super) questionnaire: Questionnaire<'a>,
 }
 
@@ -353,6 +358,7 @@ impl EventDraft<'_> {
         add_properties(event, own, table, derived.properties, saved);
         self.samples.insert(position, derived.sample);
         self.warnings.extend(derived.warning);
+        self.evidence.extend(derived.evidence);
         Ok(())
     }
 
@@ -502,7 +508,10 @@ impl EventDraft<'_> {
             None => ("amount", &source.lookups),
         };
         let amount_key = format!("{}.{topic}", source.table);
-        let is_decided = source.has_amount() || asked.answers.contains_key(&amount_key);
+        let mut questions = asked.questions.iter();
+        let is_decided = source.has_amount()
+            || asked.answers.contains_key(&amount_key)
+            || questions.any(|one| one.key == amount_key && one.is_required);
         let quantities = words::QUANTITY.columns(lines_table(saved, source)?, is_number);
         let Some(quantity) = quantities.first().filter(|_| !is_decided) else {
             return Ok(());
@@ -522,7 +531,6 @@ impl EventDraft<'_> {
         }
         for question in &mut asked.questions {
             question.is_open &= question.key != amount_key;
-            question.is_required &= question.is_open;
         }
         options.push(none_option());
         let text = message!("proposal_line_amount", "What is the amount of one line?");

@@ -95,8 +95,17 @@ impl Sample {
 
     /// 0 for NULL.
     pub(super) fn number(&self, column: &Name, row: usize) -> f64 {
-        let number = self.text(column, row).and_then(|text| text.parse().ok());
-        number.unwrap_or(0.0)
+        self.optional_number(column, row).unwrap_or(0.0)
+    }
+
+    pub(super) fn optional_number(&self, column: &Name, row: usize) -> Option<f64> {
+        self.text(column, row)?.parse().ok()
+    }
+
+    /// Whether a column has only fractions between 0 and 1, and so is no money.
+    pub(super) fn is_share(&self, column: &Name) -> bool {
+        !self.any(&|row| !(0.0..=1.0).contains(&self.number(column, row)))
+            && self.any(&|row| self.number(column, row).fract() != 0.0)
     }
 
     pub(super) fn any(&self, holds: &dyn Fn(usize) -> bool) -> bool {

@@ -1,10 +1,8 @@
-//! Derives a source from one table: its rows, time, order number and status.
-
-use std::collections::BTreeSet;
+//! Derives a source from one table: the order of its decisions, its rows and its time.
 
 use tagma_core::{
     Message,
-    business_event::{EventSource, Refunds, StatusClass, Statuses, column, parse_expression},
+    business_event::{EventSource, Refunds, StatusClass, parse_expression},
     error::ServiceResult as Result,
     message,
     schema::{ColumnType, Name, TableSchema},
@@ -15,20 +13,15 @@ use tagma_core::{
 use super::{
     amounts::money_columns,
     cents::divide_cents,
-    host::{Host, VALUES_MAX, ValueCounts},
+    formula::Formula,
+    host::{Host, ValueCounts},
     lines::has_only_unnamed_numbers,
     prepaid::spends_own_top_ups,
     questions::{Questionnaire, invalid, none_option, plain_option},
+    reconcile::Identity,
     sample::{Sample, Spread},
-    statuses::suggested_class,
     words::{self, data_columns, is_code, is_number, is_text, is_time, position_in},
 };
-
-/// In fewer rows, every order can have the same status by chance.
-const SINGLE_STATUS_ROWS_MIN: u64 = 20;
-
-/// A column with more values is no status, unless its name or the user says so.
-const STATUS_VALUES_MAX: usize = 10;
 
 /// A source, with the evidence for its properties and links.
 pub(super) struct DerivedSource {
@@ -39,6 +32,8 @@ pub(super) struct DerivedSource {
     /// The columns of the table of its `lines` that describe those.
     pub(super) line_properties: Vec<Name>,
     pub(super) warning: Option<Message>,
+    /// See [`Proposal::evidence`](super::Proposal::evidence).
+    pub(super) evidence: Vec<Message>,
 }
 
 /// A source while its parts are decided, each in the light of the earlier ones.
@@ -50,6 +45,11 @@ pub(super) struct SourceDraft<'a, 'q> {
     pub(super) is_refund_table: bool,
     /// The conjuncts of the filter.
     pub(super) conditions: Vec<String>,
+    /// The amount of a row, as it is stored.
+    pub(super) amount: Formula<'a>,
+    /// The identities that give `amount`.
+    pub(super) identities: Vec<Identity<'a>>,
+    pub(super) evidence: Vec<Message>,
     /// If the amount is an order's total, the condition for the line from which it is read.
     pub(super) total_line: Option<String>,
     /// The column with the total of an order, if it is to become the source's `total`.
@@ -88,6 +88,9 @@ pub(super) async fn derive(
         source: EventSource::new(table.name.clone()),
         is_refund_table,
         conditions: Vec::new(),
+        amount: Formula::default(),
+        identities: Vec::new(),
+        evidence: Vec::new(),
         total_line: None,
         total: None,
         child: None,
@@ -112,7 +115,9 @@ pub(super) async fn derive(
     draft.choose_cancel_time()?;
     draft.choose_flags()?;
     draft.choose_stored_value()?;
-    draft.choose_amounts().await?;
+    draft.choose_amounts()?;
+    draft.choose_refunds().await?;
+    draft.report_unused_money();
     draft.read_child().await?;
     draft.use_total()?;
     draft.finish()
@@ -154,19 +159,6 @@ pub(super) fn order_columns(table: &TableSchema) -> Vec<&Name> {
 
 pub(super) fn texts(values: &ValueCounts) -> impl Iterator<Item = &str> {
     values.iter().filter_map(|(value, _)| value.as_deref())
-}
-
-/// A column as the status, with the classes that its `values` suggest.
-fn statuses(name: &Name, values: &BTreeSet<&str>, is_refund_table: bool) -> Statuses {
-    let classes = values.iter().filter_map(|&value| {
-        let class = suggested_class(value, is_refund_table)?;
-        Some((Some(value.to_owned()), class))
-    });
-    Statuses {
-        value: column(name),
-        classes: classes.collect(),
-        inferred: BTreeSet::new(),
-    }
 }
 
 pub(super) fn is_one_of(column: &Name, values: &[&str]) -> String {
@@ -327,111 +319,6 @@ impl<'a> SourceDraft<'a, '_> {
             || other_roles.iter().any(|role| role.fits(self.table, name))
     }
 
-    /// The class that the wording of a row's status suggests.
-    pub(super) fn class(&self, status: &Name, row: usize) -> Option<StatusClass> {
-        suggested_class(self.sample.text(status, row)?, self.is_refund_table)
-    }
-
-    /// The rows whose status is known not to count.
-    fn void_rows(&self, status: &Name) -> Vec<usize> {
-        let mut void = self.sample.distinct(status, &self.sample.rows);
-        void.retain(|value| {
-            let class = suggested_class(value, self.is_refund_table);
-            class.is_some_and(|class| class != StatusClass::Counted)
-        });
-        let rows = void
-            .iter()
-            .flat_map(|one| self.sample.rows_with(status, one));
-        rows.collect()
-    }
-
-    async fn choose_status(&mut self) -> Result<()> {
-        let table = self.table;
-        let mut names = words::STATUS.columns(table, is_code);
-        names.extend(words::POSSIBLE_STATUS.columns(table, is_text));
-        let is_unnamed = self.has_unnamed_money();
-        let answer = self.answer("status");
-        let mut others = Vec::new();
-        for name in data_columns(table)
-            .filter(|one| is_code(one.column_type))
-            .map(|one| &one.name)
-        {
-            let values = self.sample.distinct(name, &self.sample.rows);
-            let known = values
-                .iter()
-                .filter(|one| suggested_class(one, false).is_some());
-            let is_few = (2..=STATUS_VALUES_MAX).contains(&values.len());
-            if names.contains(&name) || self.used.contains(&name) {
-                continue;
-            } else if is_few
-                && 2 * known.count() > values.len()
-                && !self.void_rows(name).is_empty()
-                && self.void_rows(name).len() < self.sample.rows.len()
-                && !self.has_role(name)
-            {
-                names.push(name);
-            } else if answer == Some(name.as_str())
-                || (is_unnamed && is_few && !self.is_set_flag(name))
-            {
-                others.push(name);
-            }
-        }
-        let mut found: Vec<(&Name, Statuses)> = Vec::new();
-        let mut single = None;
-        for name in names {
-            let values = self.host.values(&table.name, name).await?;
-            let status = statuses(name, &texts(&values).collect(), self.is_refund_table);
-            let is_status = words::STATUS.fits(table, name) || !status.classes.is_empty();
-            let rows = &self.sample.rows;
-            let is_filled = rows.is_empty() || self.sample.filled(name, rows) > 0;
-            if is_status && is_filled && values.len() <= VALUES_MAX {
-                if let [(Some(only), SINGLE_STATUS_ROWS_MIN..)] = values.as_slice() {
-                    single = status.classes.is_empty().then_some(only.clone());
-                }
-                found.push((name, status));
-            }
-        }
-        // If every order has one status, there are sales only if it counts.
-        if let [(_, status)] = found.as_mut_slice()
-            && single.is_some()
-            && !self.is_refund_table
-        {
-            status.classes.insert(single, StatusClass::Counted);
-        }
-        // Another column may cancel rows that the first one counts.
-        let is_doubtful = found.split_first().is_some_and(|((first, status), rest)| {
-            let mut void = rest.iter().flat_map(|(other, _)| self.void_rows(other));
-            status.classes.is_empty()
-                || void.any(|row| self.class(first, row) == Some(StatusClass::Counted))
-        });
-        let is_required = is_unnamed && found.is_empty();
-        let mut choices = Vec::from_iter(found.into_iter().map(Some).chain([None]));
-        choices.extend(others.into_iter().map(|name| {
-            Some((
-                name,
-                statuses(name, &self.sample.distinct(name, &self.sample.rows), false),
-            ))
-        }));
-        let options = choices.iter().map(|choice| {
-            choice
-                .as_ref()
-                .map_or_else(none_option, |(name, _)| plain_option(name.as_str()))
-        });
-        let text = message!("proposal_status", "Which column says whether a row counts?");
-        let chosen = self.decide(
-            "status",
-            text,
-            options.collect(),
-            is_doubtful || is_required,
-        )?;
-        if is_required {
-            self.require("status");
-        }
-        (self.status, self.source.status) = choices.swap_remove(chosen).unzip();
-        self.used.extend(self.status);
-        Ok(())
-    }
-
     /// Without a status, an unpaid order shows only by its missing time of payment.
     fn choose_payment_time(&mut self) -> Result<()> {
         let mut times = words::PAYMENT_TIME.columns(self.table, is_time);
@@ -555,6 +442,7 @@ impl<'a> SourceDraft<'a, '_> {
         }
         Ok(DerivedSource {
             warning: self.line_warning(),
+            evidence: self.evidence,
             source: self.source,
             sample: self.sample,
             properties,

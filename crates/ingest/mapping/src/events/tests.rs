@@ -22,7 +22,6 @@ mod shops;
 
 #[derive(Default)]
 struct Shop {
-    supports_orders: bool,
     tables: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
     cells: BTreeMap<(Name, Name), Vec<Option<String>>>,
@@ -121,10 +120,6 @@ impl Shop {
 
 #[async_trait]
 impl Host for Shop {
-    fn supports_orders(&self) -> bool {
-        self.supports_orders
-    }
-
     async fn sample(&self, table: &Name, columns: &[&Name]) -> Result<Vec<Vec<Value>>> {
         let schema = self.tables.iter().find(|one| one.name == *table).unwrap();
         let person = match schema.parent_key() {

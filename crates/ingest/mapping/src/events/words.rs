@@ -1,15 +1,10 @@
 //! What shops call their tables, columns, statuses and events.
 //!
-//! In a list, the most telling word comes first. An English word matches whole words of a name, a
-//! Chinese one any part of it, and a word that starts with `=` only the whole name. A name
-//! without separators, such as `priceeach`, is first split into its words.
-
-use std::{cmp::Reverse, ops::RangeInclusive};
+//! [`crate::phrase`] says how the entries of a list match.
 
 use tagma_core::schema::{Column, ColumnType, Name, TableSchema};
 
-/// The lengths of the words that may consist of several. The maximum bounds the search.
-const COMPOUND_BYTES: RangeInclusive<usize> = 6..=40;
+use crate::phrase::{Phrase, lower_words};
 
 /// The words that suggest a role, and those that rule it out.
 pub(crate) struct Role(pub(crate) &'static str, pub(crate) &'static str);
@@ -71,10 +66,28 @@ pub(crate) const EVENT: Role = Role(
     "",
 );
 
-const NOT_PAID: &str = "退 优惠 折扣 运费 邮费 税额 成本 原价 标价 积分 数量 余额 找零 佣金 次数 \
-    refund refunded returned coupon discount shipping tax taxes fee points quantity qty items \
-    products weight balance change tendered compare list id no count number key freight \
-    promotion integration 赠送 bonus";
+macro_rules! discounts {
+    () => {
+        "优惠 折扣 折让 减免 discount coupon promo promotion rebate "
+    };
+}
+macro_rules! charges {
+    () => {
+        "运费 邮费 配送费 税额 税费 税金 shipping freight delivery tax vat fee "
+    };
+}
+
+const NOT_PAID: &str = concat!(
+    discounts!(),
+    charges!(),
+    "退 成本 原价 标价 积分 数量 余额 找零 佣金 次数 refund refunded returned points quantity qty \
+     items products weight balance change tendered compare list id no count number key \
+     integration 赠送 bonus"
+);
+const QUALIFIERS: &str =
+    "before after with without including incl inc excluding excl ex 不含 含 前 后";
+/// Names that give a key, a kind or a price, and not what is added or deducted.
+const NOT_ADJUSTMENT: &str = "code id no key type count price 价 号 码";
 pub(crate) const PAID: Role = Role(
     "实付 实际支付 实收 支付金额 付款金额 成交金额 paid pay_amount payment_amount payment_value",
     NOT_PAID,
@@ -85,16 +98,17 @@ pub(crate) const AMOUNT: Role = Role(
      subtotal",
     NOT_PAID,
 );
+/// An amount whose name says nothing else.
+pub(crate) const PLAIN_AMOUNT: Role = Role("line_total line_amount 小计 =金额 =amount", NOT_PAID);
 /// The amount of a whole order, and not of a line or a payment.
 pub(crate) const ORDER_TOTAL: Role = Role(
     "=total order_total grand_total order_value order_amount =revenue total_price total_amount \
-     订单金额 订单总额 总金额",
+     total_due 订单金额 订单总额 总金额 应付金额",
     NOT_PAID,
 );
-pub(crate) const DISCOUNT: Role = Role(
-    "优惠金额 折扣金额 discount",
-    "code id type after before price",
-);
+pub(crate) const DISCOUNT: Role = Role(discounts!(), NOT_ADJUSTMENT);
+/// What an order costs besides its goods.
+pub(crate) const CHARGE: Role = Role(charges!(), NOT_ADJUSTMENT);
 pub(crate) const PERCENT: Role = Role("percent percentage pct", "");
 /// What makes a discount an amount, and no rate.
 pub(crate) const MONEY: Role = Role("金额 amount amt total cents", "");
@@ -184,79 +198,59 @@ pub(crate) const PURCHASE_EVENTS: &str = "pay paid payment pay_order order_paid 
     order_completed 支付 付款 支付成功 支付订单 购买 成交 消费 销售 sale buy treatment order \
     submit_order place_order order_created 下单 提交订单";
 
-/// What column and table names without separators are made of.
-const NAME_PARTS: &str = "order orders ordered sale sales invoice invoices purchase transaction \
-    receipt header detail details line lines lineitem item items product products category model \
-    stock unit units price each total amount amt value due paid pay payment qty quantity discount \
-    percent tax freight shipping ship billing net gross grand list cost refund refunded return \
-    returned status date time create created update updated modified cancel cancelled number no \
-    id key code name type currency customer member user email phone address first last \
-    home mobile street fax";
-
-/// The [`NAME_PARTS`] that make up all of `word`, the last one first.
-fn name_parts(word: &str) -> Option<Vec<&str>> {
-    if word.is_empty() {
-        return Some(Vec::new());
-    }
-    let parts = NAME_PARTS.split_ascii_whitespace();
-    let mut starts = Vec::from_iter(parts.filter(|part| word.starts_with(part)));
-    starts.sort_by_key(|part| Reverse(part.len()));
-    starts.into_iter().find_map(|part| {
-        let mut parts = name_parts(&word[part.len()..])?;
-        parts.push(part);
-        Some(parts)
-    })
-}
-
-/// As [`delimited`], but `unitprice` becomes `_unit_price_`.
-pub(crate) fn name_words(name: &str) -> String {
-    let mut words = String::from("_");
-    for word in delimited(name).split('_').filter(|word| !word.is_empty()) {
-        let is_compound = COMPOUND_BYTES.contains(&word.len()) && word.is_ascii();
-        let parts = is_compound.then(|| name_parts(word)).flatten();
-        for part in parts.unwrap_or_else(|| vec![word]).into_iter().rev() {
-            words.push_str(part);
-            words.push('_');
-        }
-    }
-    words
-}
-
-/// The words of a text in lowercase, each between underscores.
-fn delimited(text: &str) -> String {
-    let words = text.split(|letter: char| !letter.is_alphanumeric());
-    let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
-    format!("_{}_", words.join("_").to_lowercase())
-}
-
 /// The position of a value in a list, ignoring case, punctuation and WooCommerce's prefix.
 pub(crate) fn position_in(list: &str, value: &str) -> Option<usize> {
-    let value = delimited(value.strip_prefix("wc-").unwrap_or(value)).replace('_', "");
+    let value = lower_words(value.strip_prefix("wc-").unwrap_or(value)).concat();
     let mut words = list.split_whitespace();
     words.position(|word| word.replace('_', "") == value)
-}
-
-/// `name` is a result of [`name_words`].
-fn first_match(list: &str, name: &str) -> Option<usize> {
-    let joined = name.replace('_', "");
-    list.split_ascii_whitespace().position(|word| {
-        if let Some(whole) = word.strip_prefix('=') {
-            joined == whole
-        } else if word.is_ascii() {
-            // Each request for a customer's page gets here, so most words must not allocate.
-            let letters = word.bytes().filter(|byte| *byte != b'_');
-            let is_part = name.contains(word) && name.contains(&format!("_{word}_"));
-            is_part || letters.eq(joined.bytes())
-        } else {
-            joined.contains(word)
-        }
-    })
 }
 
 /// The column that its name marks as the time of a row's last change, if the table has one.
 pub fn update_time(table: &TableSchema) -> Option<&Name> {
     let is_time = |own| matches!(own, ColumnType::Timestamp | ColumnType::Date);
     UPDATE_TIME.columns(table, is_time).first().copied()
+}
+
+/// A column's name, header and labels.
+fn column_names<'t>(table: &'t TableSchema, column: &'t Name) -> Vec<&'t str> {
+    let mut names = vec![column.as_str()];
+    names.extend(table.display_names.get(column).map(String::as_str));
+    if let Some(labels) = table.labels.columns.get(column) {
+        names.extend(labels.values().map(String::as_str));
+    }
+    names
+}
+
+/// A name without the part that only says what an amount includes: `Total incl. tax` is no tax,
+/// and `优惠后金额` no discount.
+fn unqualified(name: &str) -> Phrase {
+    let phrase = Phrase::new(name);
+    if !phrase.has(QUALIFIERS) {
+        return phrase;
+    }
+    let mut text = format!("_{}_", phrase.snake);
+    for word in concat!(discounts!(), charges!()).split_whitespace() {
+        for qualifier in QUALIFIERS.split_whitespace() {
+            let forms = if word.is_ascii() {
+                [
+                    format!("_{qualifier}_{word}_"),
+                    format!("_{qualifier}_{word}s_"),
+                ]
+            } else {
+                [format!("{qualifier}{word}"), format!("{word}{qualifier}")]
+            };
+            for form in forms {
+                text = text.replace(&form, "_");
+            }
+        }
+    }
+    Phrase::new(&text)
+}
+
+/// Whether a column is named as an amount before discounts.
+pub(crate) fn is_gross(table: &TableSchema, column: &Name) -> bool {
+    let mut names = column_names(table, column).into_iter();
+    names.any(|name| Phrase::new(name).has("gross before_discount subtotal 折前 折扣前 优惠前"))
 }
 
 impl Role {
@@ -267,12 +261,11 @@ impl Role {
 
     /// How well the names of one thing suggest the role; 0 is best.
     pub(crate) fn rank(&self, names: &[&str]) -> Option<usize> {
-        let names = Vec::from_iter(names.iter().copied().map(name_words));
-        if names.iter().any(|name| first_match(self.1, name).is_some()) {
+        let names = Vec::from_iter(names.iter().copied().map(unqualified));
+        if names.iter().any(|name| name.has(self.1)) {
             return None;
         }
-        let ranks = names.iter().filter_map(|name| first_match(self.0, name));
-        ranks.min()
+        names.iter().filter_map(|name| name.position(self.0)).min()
     }
 
     pub(crate) fn fits_table(&self, table: &TableSchema) -> bool {
@@ -282,12 +275,7 @@ impl Role {
     }
 
     fn column_rank(&self, table: &TableSchema, column: &Name) -> Option<usize> {
-        let mut names = vec![column.as_str()];
-        names.extend(table.display_names.get(column).map(String::as_str));
-        if let Some(labels) = table.labels.columns.get(column) {
-            names.extend(labels.values().map(String::as_str));
-        }
-        self.rank(&names)
+        self.rank(&column_names(table, column))
     }
 
     pub(crate) fn fits(&self, table: &TableSchema, column: &Name) -> bool {
@@ -310,9 +298,7 @@ impl Role {
 
 /// Whether a numeric column's name says what it is: money, a count, a code or a measure.
 pub(crate) fn names_a_number(table: &TableSchema, column: &Name) -> bool {
-    // These do not say how a discount is written.
-    !Role("=优惠 =折扣 折扣率", "").fits(table, column)
-        && NUMBERS.iter().any(|role| role.fits(table, column))
+    NUMBERS.iter().any(|role| role.fits(table, column))
 }
 
 /// The stored columns, except identifiers and Tagma's own.

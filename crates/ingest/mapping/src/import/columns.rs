@@ -7,8 +7,8 @@ use tagma_core::schema::{
     proposal::is_chinese_mobile,
 };
 
-use super::{ColumnSample, ImportModel, ImportRequest, TableSample, names::Phrase, people::PHONE};
-use crate::events::words;
+use super::{ColumnSample, ImportModel, ImportRequest, TableSample, people::PHONE};
+use crate::{events::words, phrase::Phrase};
 
 pub(super) const FULL_NAME: &str = "=姓名 =名字 =真实姓名 =客户姓名 =会员姓名 =顾客姓名 =用户姓名 \
     =客户名 =会员名 =顾客名 =客户名称 =会员名称 =顾客名称 =name =fullname =customername \

@@ -10,7 +10,7 @@ use tagma_core::{
 
 use super::{
     columns::FULL_NAME,
-    names::PERSON,
+    names::{PERSON, STAFF},
     orders,
     people::{RECIPIENT, has_phones},
     roles::{Decision, SourceRole},
@@ -20,6 +20,9 @@ use crate::events::questions::{Questionnaire, none_option, plain_option};
 
 const TOPIC: &str = "customer";
 const BILLING: &str = "*billing";
+const ACCOUNT: &str = "username login 账号 帐号 用户名 会员名";
+/// A shop has fewer accounts of its own, such as those of its cashiers.
+const HANDLES_MIN: usize = 15;
 /// Two columns of text have fewer common values by chance.
 const COMMON_VALUES_MIN: usize = 5;
 
@@ -40,6 +43,15 @@ fn has_accounts_of(listed: &Field<'_>, field: &Field<'_>) -> bool {
     listed.column_type == ColumnType::Text
         && listed.is_unique
         && unmasked.count() >= COMMON_VALUES_MIN
+}
+
+/// Whether a column has many different words with digits or `_`, unlike real names.
+fn has_handles(field: &Field<'_>) -> bool {
+    let is_handle = |value: &str| {
+        value.contains(|letter: char| letter.is_ascii_digit() || letter == '_')
+            && !value.contains([' ', '*'])
+    };
+    field.values.len() >= HANDLES_MIN && field.mostly(is_handle)
 }
 
 /// `decisions` are those from names and links alone.
@@ -86,7 +98,10 @@ pub(super) fn choose_customer_columns(
             // Who is billed has bought, if no other column says so.
             let is_billed =
                 phrase.has(BILLING) && (has_phones(own) || own.mostly(is_email_address));
-            ((phrase.has(PERSON) && is_listed) || is_billed) && !phrase.has(RECIPIENT)
+            let is_account = phrase.ends_with(ACCOUNT) && (is_listed || has_handles(own));
+            ((phrase.has(PERSON) && is_listed) || is_billed || is_account)
+                && !phrase.has(RECIPIENT)
+                && !phrase.has(STAFF)
         });
         let assumed = named.or(by_values);
         let mut choices = Vec::from_iter(codes.into_iter().map(Some).chain([None]));

@@ -1,11 +1,9 @@
-//! Compares the names of tables and columns, however a shop spells them.
-//!
-//! In a word list, an English entry is singular and matches whole words, and a Chinese one matches
-//! any part. An entry that starts with `*` matches any part, and one with `=` only the whole name.
+//! What the names of sources and columns say about customers, and the names of new tables.
 
 use tagma_core::{journal::BUILT_IN, limits::NAME_BYTES_MAX, schema::Name, sql_text::PEOPLE};
 
 use super::TableSample;
+use crate::phrase::{Phrase, lower_words};
 
 /// What a shop calls a customer. The last entries can also mean staff.
 pub(super) const PERSON: &str = "customer member client buyer shopper patient cust 客户 会员 顾客 \
@@ -20,27 +18,7 @@ const TABLE_ENDINGS: &str = "dataset data table list export header master info e
 const EXTENSIONS: &str = "csv tsv txt tab psv xlsx xlsm xlsb xls ods json jsonl ndjson parquet \
     arrow ipc feather avro orc html htm gz zst bz2 xz zip";
 
-/// A name as lower-case, singular words.
-#[derive(Debug, Clone)]
-pub(super) struct Phrase {
-    words: Vec<String>,
-    /// The words without separators.
-    pub(super) compact: String,
-    /// The words as they were written, joined by `_`.
-    pub(super) snake: String,
-}
-
 impl Phrase {
-    pub(super) fn new(text: &str) -> Self {
-        let written = split_words(text);
-        let words = Vec::from_iter(written.iter().map(|word| singular(word)));
-        Self {
-            compact: words.concat(),
-            snake: written.join("_"),
-            words,
-        }
-    }
-
     /// What the rows of a table are: `SalesOrderHeader` has sales orders.
     pub(super) fn of_table(label: &str) -> Self {
         let mut text = Self::new(label).snake;
@@ -51,47 +29,6 @@ impl Phrase {
             }
         }
         Self::new(&text)
-    }
-
-    /// The position of the first entry of `list` that it has.
-    pub(super) fn position(&self, list: &str) -> Option<usize> {
-        let delimited = format!("_{}_", self.words.join("_"));
-        list.split_whitespace().position(|entry| {
-            if let Some(whole) = entry.strip_prefix('=') {
-                self.compact == whole
-            } else if entry.starts_with('*') || !entry.is_ascii() {
-                self.compact.contains(entry.trim_start_matches('*'))
-            } else {
-                delimited.contains(&format!("_{entry}_")) || self.compact == entry.replace('_', "")
-            }
-        })
-    }
-
-    pub(super) fn has(&self, list: &str) -> bool {
-        self.position(list).is_some()
-    }
-
-    /// Whether its last words are an entry of `list`.
-    pub(super) fn ends_with(&self, list: &str) -> bool {
-        let mut entries = list.split_whitespace();
-        entries.any(|entry| self.words_before(entry).is_some())
-    }
-
-    /// The number of words before `ending`, which is written without separators.
-    pub(super) fn words_before(&self, ending: &str) -> Option<usize> {
-        let start = self.compact.strip_suffix(ending)?;
-        if !ending.is_ascii() {
-            return Some(usize::from(!start.is_empty()));
-        }
-        (0..self.words.len()).find(|count| self.words[..*count].concat() == start)
-    }
-
-    pub(super) fn first_word(&self) -> &str {
-        self.words.first().map_or("", String::as_str)
-    }
-
-    pub(super) fn last_word(&self) -> &str {
-        self.words.last().map_or("", String::as_str)
     }
 
     /// What an ID column identifies: `customer` for `customerNumber`, and nothing for `id`.
@@ -118,44 +55,6 @@ impl Phrase {
     pub(super) fn is_user_table(&self) -> bool {
         self.ends_with("user account 用户")
     }
-}
-
-/// Splits at separators and where the case changes: `customerID`, `SKUCode`.
-fn split_words(text: &str) -> Vec<String> {
-    let letters = Vec::from_iter(text.chars());
-    let mut spaced = String::new();
-    for (position, letter) in letters.iter().enumerate() {
-        let previous = position.checked_sub(1).map(|before| letters[before]);
-        let next = letters.get(position + 1);
-        let follows_lower = previous.is_some_and(char::is_lowercase);
-        let precedes_lower = next.is_some_and(|next| next.is_lowercase());
-        if letter.is_uppercase() && (follows_lower || precedes_lower) {
-            spaced.push(' ');
-        }
-        spaced.push(*letter);
-    }
-    lower_words(&spaced)
-}
-
-fn lower_words(text: &str) -> Vec<String> {
-    let text = text.to_lowercase();
-    let words = text.split(|letter: char| !letter.is_alphanumeric());
-    let words = words.filter(|word| !word.is_empty());
-    words.map(str::to_owned).collect()
-}
-
-fn singular(word: &str) -> String {
-    if let Some(start) = word.strip_suffix("ies") {
-        return format!("{start}y");
-    }
-    let ends = |endings: &[&str]| endings.iter().any(|ending| word.ends_with(*ending));
-    if ends(&["sses", "tuses", "xes", "ches"]) {
-        return word[..word.len() - 2].to_owned();
-    }
-    if word.len() <= 3 || ends(&["ss", "tus"]) {
-        return word.to_owned();
-    }
-    word.strip_suffix('s').unwrap_or(word).to_owned()
 }
 
 /// What all exports of a source are called: the directory of its parts, its sheet, its file without

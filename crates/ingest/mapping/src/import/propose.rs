@@ -21,6 +21,7 @@ use crate::events::{
     questions::{Questionnaire, purchase_question_table},
     words,
 };
+use crate::phrase::Phrase;
 
 /// What an import is proposed from.
 #[derive(Debug, Clone, Copy)]
@@ -186,7 +187,7 @@ fn sensitive_columns(source: &Source<'_>, table: &PlannedTable) -> Vec<Name> {
             .iter()
             .any(|one| one.column == *field.name);
         let unnumbered = field.phrase.snake.trim_end_matches(char::is_numeric);
-        let is_personal = looks_sensitive(&words::name_words(unnumbered), example)
+        let is_personal = looks_sensitive(&Phrase::new(unnumbered).snake, example)
             || field.rank(&words::CONTACT).is_some()
             || people::has_phones(field);
         is_personal

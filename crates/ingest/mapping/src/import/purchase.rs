@@ -350,10 +350,6 @@ impl SampleHost<'_> {
 
 #[async_trait]
 impl Host for SampleHost<'_> {
-    fn supports_orders(&self) -> bool {
-        true
-    }
-
     async fn sample(&self, table: &Name, columns: &[&Name]) -> Result<Vec<Vec<Value>>> {
         // The rows of one order belong to one person.
         let person = self.table(table).and_then(|table| match &table.parent {

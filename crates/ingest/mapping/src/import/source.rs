@@ -10,9 +10,12 @@ use tagma_core::{
 use super::{
     ColumnSample, ImportRequest, TableSample,
     existing::{is_named_after, matching_table},
-    names::{self, Phrase},
+    names,
 };
-use crate::events::{Content, Headers, words};
+use crate::{
+    events::{Content, Headers, words},
+    phrase::Phrase,
+};
 
 const SECRET: &str = "*password *passwd pwd salt secret token api_key access_key private_key \
     activation_key user_pass =pass cvv cvc 密码 密钥 口令 =creditcard =creditcardnumber 信用卡号";

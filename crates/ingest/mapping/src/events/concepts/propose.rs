@@ -182,7 +182,7 @@ pub async fn propose_concepts(
     // A request that names another event says itself what its tables are.
     let usual = saved_event(saved, EventKind::Purchase).map_or("purchase", |one| one.name.as_str());
     let is_other = |name: &Name| name.as_str() != usual;
-    if !host.supports_orders() || request.purchase.name.as_ref().is_some_and(is_other) {
+    if request.purchase.name.as_ref().is_some_and(is_other) {
         examined.clear();
     }
     let mut for_purchase = request.purchase.clone();

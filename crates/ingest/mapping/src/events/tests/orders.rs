@@ -9,10 +9,7 @@ use tagma_core::{
 use super::{Shop, TableRole, name, scalar, table_role};
 
 pub(super) fn shop() -> Shop {
-    Shop {
-        supports_orders: true,
-        ..Shop::default()
-    }
+    Shop::default()
 }
 
 impl Shop {
@@ -179,8 +176,4 @@ fn an_order_event_counts_once_even_before_a_page_is_reloaded() {
     let refunds = source.refund_table().unwrap();
     assert_eq!(refunds.filter, scalar("event = 'refund'"));
     assert_eq!(refunds.amount, scalar("total"));
-
-    let (event, _) = Shop::default().with("log", csv).proposal(&[], &[]);
-    assert!(!event.uses_related_tables());
-    assert_eq!(event.sources[0].amount, scalar("total"));
 }
