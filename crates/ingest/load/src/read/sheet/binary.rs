@@ -9,16 +9,12 @@
 //! | 2 | length of the data |
 //! | length | data, which for a cell starts with row, column and style, 2 bytes each |
 
-use std::{
-    collections::HashMap,
-    io::{self, Cursor, Read},
-    rc::Rc,
-};
+use std::{collections::HashMap, rc::Rc};
 
 use calamine::Dimensions;
-use cfb::CompoundFile;
 
 use super::{
+    compound::{stream, u16_at, u32_at},
     grid::{CellValue, Grid},
     number_format::{NumberFormat, TimeFormat},
     value,
@@ -53,7 +49,7 @@ const BIFF8: u16 = 0x0600;
 /// # Errors
 /// Why it cannot be read, as the end of a sentence.
 pub(super) fn read(file: &[u8]) -> Result<Grid, String> {
-    let stream = workbook_stream(file).map_err(|_| OLD_WORKBOOK)?;
+    let stream = stream(file, "Workbook").ok_or(OLD_WORKBOOK)?;
     let mut book = BinaryBook::default();
     let mut offset = 0;
     // The first substream describes the workbook. Charts are substreams inside their sheets.
@@ -91,23 +87,6 @@ pub(super) fn read(file: &[u8]) -> Result<Grid, String> {
         }
     }
     Ok(book.grid)
-}
-
-/// The `Workbook` stream of a compound file. `cfb` allocates no more than the file contains,
-/// whatever length the stream declares.
-fn workbook_stream(file: &[u8]) -> io::Result<Vec<u8>> {
-    let mut compound = CompoundFile::open(Cursor::new(file))?;
-    let mut stream = Vec::new();
-    compound.open_stream("Workbook")?.read_to_end(&mut stream)?;
-    Ok(stream)
-}
-
-fn u16_at(bytes: &[u8], offset: usize) -> Option<u16> {
-    Some(u16::from_le_bytes(*bytes.get(offset..)?.first_chunk()?))
-}
-
-fn u32_at(bytes: &[u8], offset: usize) -> Option<u32> {
-    Some(u32::from_le_bytes(*bytes.get(offset..)?.first_chunk()?))
 }
 
 /// What a number format does to a number.

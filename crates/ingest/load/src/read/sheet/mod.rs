@@ -7,6 +7,7 @@
 
 mod binary;
 mod choice;
+mod compound;
 mod convert;
 #[cfg(test)]
 mod format_tests;
