@@ -221,6 +221,9 @@ impl Coordinator {
         while self.context.caught_up(CATCH_UP_TIMEOUT).await.is_err() {
             tokio::time::sleep(RETRY_PAUSE).await;
         }
+        while self.context.await_serving_level().await.is_err() {
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
         backup::replay::wait_for_replay(&self.context.raft).await;
         Ok(())
     }

@@ -262,7 +262,10 @@ impl Guard {
         if action.starts_with("ClusterService/") || action == CALLED_BY_WORKERS {
             return Ok(());
         }
-        self.context.await_serving_level().await?;
+        // An operator must log in to remove the node that holds the level back.
+        if !["AuthService/Login", "AuthService/WhoAmI"].contains(&action) {
+            self.context.await_serving_level().await?;
+        }
         if action.starts_with("IntegrityService/") || !is_replay_pending(&self.context.catalog()) {
             return Ok(());
         }

@@ -75,8 +75,9 @@ impl ClusterService {
     /// What the upgrade to this version's feature level changes, or has changed. Leader only.
     ///
     /// # Errors
-    /// Corrupt if a campaign or a delivery cannot be read.
+    /// Unavailable below the serving level; Corrupt if a campaign or a delivery cannot be read.
     pub(crate) async fn upgrade_changes(&self) -> Result<Vec<UpgradeChange>> {
+        self.context.await_serving_level().await?;
         let catalog = self.context.catalog();
         if catalog.level < SAFE_DEFAULTS_LEVEL {
             return upgrade_review::review(&self.context, false).await;
@@ -88,7 +89,7 @@ impl ClusterService {
     /// level are paused first, so that nothing is sent if the leader changes in between.
     ///
     /// # Errors
-    /// NotLeader, and those of [`Self::upgrade_changes`].
+    /// NotLeader; Corrupt if a campaign or a delivery cannot be read.
     pub(crate) async fn raise_level(&self, level: u32) -> Result<()> {
         let context = &self.context;
         if context.catalog().level < SAFE_DEFAULTS_LEVEL && level >= SAFE_DEFAULTS_LEVEL {

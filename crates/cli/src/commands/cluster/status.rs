@@ -253,6 +253,9 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
     if answer.is_copy {
         console.note(&tagma_core::catalog::copy_held().to_string());
     }
+    if answer.feature_level < tagma_core::catalog::MIN_SERVING_LEVEL {
+        console.note("requests are rejected until every node has been started or removed");
+    }
     if let Some(level) = answer.pending_feature_level {
         console.note(&format!(
             "the upgrade is not finalized: run `tagma cluster finalize` to enable feature level \
