@@ -1,7 +1,5 @@
 //! A stored column becomes an identifier of its table.
 
-use std::fs;
-
 use anyhow::Result;
 use tagma_tests::harness::Server;
 
@@ -36,9 +34,8 @@ fn earlier_rows_link_people_as_previewed_and_are_not_loaded_twice() -> Result<()
     let server = Server::start_with(&["--shards=3"])?;
     let client = server.client();
     let run = |command: &[&str], name: &str, text: &str| {
-        let path = server.folder().join(name);
-        fs::write(&path, text)?;
-        client.ask(&[command, &[&path.display().to_string()]].concat())
+        let path = server.file(name, text)?;
+        client.ask(&[command, &[&path]].concat())
     };
     let members = "email,city\nann@example.org,Hull\nbo@example.org,York\n";
     run(&["apply", "-f"], "shop.yaml", TYPES)?;

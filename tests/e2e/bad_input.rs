@@ -1,7 +1,6 @@
 //! Wrong input: a clear answer, nothing half done, nothing lost.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
@@ -37,7 +36,7 @@ fn files(server: &Server) -> Result<()> {
         ),
     ];
     for (name, text, expected) in cases {
-        let path = write(server, name, text)?;
+        let path = server.file(name, text)?;
         let refused = server
             .client()
             .refused(&["load", &path, "--table", "orders"])?;
@@ -77,7 +76,7 @@ fn definitions(server: &Server) -> Result<()> {
         ),
     ];
     for (text, expected) in cases {
-        let path = write(server, "wrong.yaml", &text)?;
+        let path = server.file("wrong.yaml", &text)?;
         says(
             &server.client().refused(&["apply", "-f", &path])?,
             "invalid",
@@ -122,7 +121,7 @@ fn wrong_row(server: &Server) -> Result<()> {
         p1@example.com,,2026-02-01T00:00:00Z,10.00,suzhou\n\
         p2@example.com,,2026-02-01T00:00:00Z,a lot,suzhou\n\
         new@example.com,,2026-02-01T00:00:00Z,20.00,suzhou\n";
-    let path = write(server, "mixed.csv", text)?;
+    let path = server.file("mixed.csv", text)?;
     let client = server.client();
     for already_loaded in [false, true] {
         let loaded = client.ask(&["load", &path, "--table", "orders"])?;
@@ -144,7 +143,7 @@ fn letters(server: &Server) -> Result<()> {
     let nobody = "email,phone,paid_at,amount,city\n\
         ,,2026-02-01T00:00:00Z,30.00,\"nan, tong\"\n\
         broken\n";
-    let path = write(server, "nobody.csv", nobody)?;
+    let path = server.file("nobody.csv", nobody)?;
     let client = server.client();
     client.load_even_if_rejected(&["load", &path, "--table", "orders"])?;
     let listed = client.ask(&["dead-letter", "list", "--table", "Orders"])?;
@@ -222,12 +221,6 @@ fn second_server(server: &Server) -> Result<()> {
         Expected::after(0).people() + 2
     );
     Ok(())
-}
-
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path: &Path = &server.folder().join(name);
-    fs::write(path, text)?;
-    Ok(path.to_string_lossy().into_owned())
 }
 
 fn says(refused: &Refused, kind: &str, parts: &[&str]) {

@@ -1,14 +1,9 @@
 //! The job that moves child rows: a new leader finishes its work, and an erasure loses no line.
 
-use std::fs;
-use std::os::unix::process::ExitStatusExt;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::{Client, Server, has_crash_points, wait_until};
-
-const SIGKILL: i32 = 9;
 
 const DEFINITIONS: &str = "identifier: member
 normalize: none
@@ -35,25 +30,18 @@ columns: {at: timestamp}
 /// Items 1 and 2 are of order 1, item 3 is of order 2, and item 4 of order 3.
 const ITEMS: &str = "item_id,order_id\n1,1\n2,1\n3,2\n4,3\n";
 
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
-}
-
 /// A file of orders, each with its number and its buyer.
 fn orders(server: &Server, name: &str, orders: &[(u32, &str)]) -> Result<String> {
     let mut text = "order_id,member,buyer\n".to_owned();
     for (order, buyer) in orders {
         text += &format!("{order},{buyer},{buyer}\n");
     }
-    write(server, name, &text)
+    server.file(name, &text)
 }
 
 fn start() -> Result<Server> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let definitions = write(&server, "definitions.yaml", DEFINITIONS)?;
-    server.client().ask(&["apply", "-f", &definitions])?;
+    server.apply(DEFINITIONS)?;
     Ok(server)
 }
 
@@ -74,19 +62,6 @@ fn owners(client: &Client) -> Result<String> {
     Ok(Vec::from_iter(rows.iter().map(owner)).join(" "))
 }
 
-/// Runs a command until the server dies at `point`, and restarts the server.
-fn crash(server: &mut Server, point: &str, command: &[&str]) -> Result<()> {
-    server.process().stop()?;
-    server.relaunch(Some(&format!("{point}=1*return")))?;
-    server.wait_ready()?;
-    let client = server.client().clone();
-    let process = server.process();
-    client.try_ask(command, || Ok(process.ended()?.is_some()))?;
-    let status = server.process().wait()?;
-    ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
-    server.restart()
-}
-
 #[test]
 fn a_new_leader_places_the_children_that_its_predecessor_left() -> Result<()> {
     if !has_crash_points()? {
@@ -98,13 +73,13 @@ fn a_new_leader_places_the_children_that_its_predecessor_left() -> Result<()> {
     server
         .client()
         .ask(&["load", &first, "--table", "orders"])?;
-    let items = write(&server, "items.csv", ITEMS)?;
+    let items = server.file("items.csv", ITEMS)?;
     let second = orders(&server, "second.csv", &[(2, "bob")])?;
     let third = orders(&server, "third.csv", &[(1, "bob"), (3, "cat")])?;
     let mut points = Vec::new();
     let mut step = |server: &mut Server, point: &'static str, command: &[&str], expected: &str| {
         points.push(point);
-        crash(server, point, command)?;
+        server.crash_during(point, command)?;
         // No request waits for the job.
         wait_until(&format!("the children are placed after {point}"), || {
             let found = owners(server.client())?;
@@ -169,18 +144,16 @@ fn a_purge_keeps_the_children_that_were_moving_to_another_person() -> Result<()>
     let client = server.client().clone();
     let first = orders(&server, "first.csv", &[(1, "ann"), (2, "ann")])?;
     client.ask(&["load", &first, "--table", "orders"])?;
-    let items = write(&server, "items.csv", ITEMS)?;
-    client.ask(&["load", &items, "--table", "items"])?;
+    server.load("items", "items.csv", ITEMS)?;
     server.process().stop()?;
     server.relaunch(Some("job.fails=return(children)"))?;
     server.wait_ready()?;
     // A load of an unrelated table does not wait for the job.
-    let visits = write(
-        &server,
+    server.load(
+        "visits",
         "visits.csv",
         "member,at\nbob,2025-01-10T08:00:00Z\n",
     )?;
-    client.ask(&["load", &visits, "--table", "visits"])?;
     // This load waits for the job, so it is ended once its row is there.
     let moved = orders(&server, "moved.csv", &[(1, "bob")])?;
     let ended = client.try_ask(&["load", &moved, "--table", "orders"], || {
@@ -200,8 +173,7 @@ fn a_purge_keeps_the_children_that_were_moving_to_another_person() -> Result<()>
     assert_eq!(owners(&client)?, "1:bob 2:bob");
 
     // A dump brings back no item of Ann's order, also not for a later order with that number.
-    let dump = write(&server, "dump.csv", &format!("{ITEMS}5,2\n6,1\n"))?;
-    client.ask(&["load", &dump, "--table", "items"])?;
+    server.load("items", "dump.csv", &format!("{ITEMS}5,2\n6,1\n"))?;
     let later = orders(&server, "later.csv", &[(2, "cat"), (3, "cat")])?;
     client.ask(&["load", &later, "--table", "orders"])?;
     assert_eq!(owners(&client)?, "1:bob 2:bob 4:cat 6:bob");
@@ -238,36 +210,26 @@ const LINKED_ORDERS: &str =
 
 const BLOCKED_TILL: &str = "identifier: device\npriority: 2\nblocked: [till]\n";
 
-fn apply(server: &Server, text: &str) -> Result<Value> {
-    let file = write(server, "definitions.yaml", text)?;
-    server.client().ask(&["apply", "-f", &file])
-}
-
-fn load(server: &Server, table: &str, text: &str) -> Result<Value> {
-    let file = write(server, "rows.csv", text)?;
-    server.client().ask(&["load", &file, "--table", table])
-}
-
 #[test]
 fn children_follow_their_parents_through_a_re_resolution_and_a_restart() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "2"])?;
-    apply(&server, PARENT)?;
-    load(&server, "orders", LINKED_ORDERS)?;
+    server.apply(PARENT)?;
+    server.load("orders", "rows.csv", LINKED_ORDERS)?;
     // The parent's key map has no places yet, so it is read again.
-    apply(&server, CHILD)?;
-    load(&server, "items", ITEMS)?;
+    server.apply(CHILD)?;
+    server.load("items", "rows.csv", ITEMS)?;
     assert_eq!(server.client().count("TRUE")?, 2);
 
-    apply(&server, BLOCKED_TILL)?;
+    server.apply(BLOCKED_TILL)?;
     server.client().ask(&["identity", "re-resolve"])?;
     assert_eq!(server.client().count("TRUE")?, 3);
     assert_eq!(owners(server.client())?, "1:ann 2:ann 3:bob 4:cat");
-    load(&server, "items", "item_id,order_id\n5,2\n")?;
+    server.load("items", "rows.csv", "item_id,order_id\n5,2\n")?;
     assert_eq!(owners(server.client())?, "1:ann 2:ann 3:bob 4:cat 5:bob");
 
     server.process().stop()?;
     server.restart()?;
-    load(&server, "items", "item_id,order_id\n6,2\n7,1\n")?;
+    server.load("items", "rows.csv", "item_id,order_id\n6,2\n7,1\n")?;
     assert_eq!(
         owners(server.client())?,
         "1:ann 2:ann 3:bob 4:cat 5:bob 6:bob 7:ann"
@@ -279,13 +241,13 @@ fn children_follow_their_parents_through_a_re_resolution_and_a_restart() -> Resu
 fn the_first_children_get_the_places_that_a_re_resolution_gave_their_parents() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
-    apply(&server, &format!("{PARENT}---\n{CHILD}"))?;
-    load(&server, "orders", LINKED_ORDERS)?;
-    apply(&server, BLOCKED_TILL)?;
+    server.apply(&format!("{PARENT}---\n{CHILD}"))?;
+    server.load("orders", "rows.csv", LINKED_ORDERS)?;
+    server.apply(BLOCKED_TILL)?;
     client.ask(&["identity", "re-resolve"])?;
     // Bob's order was Ann's until now.
     client.ask(&["privacy", "erase", "member:ann", "--yes"])?;
-    let loaded = load(&server, "items", ITEMS)?;
+    let loaded = server.load("items", "rows.csv", ITEMS)?;
     assert_eq!(loaded["loads"][0]["suppressed"], 2);
     assert_eq!(owners(client)?, "3:bob 4:cat");
     Ok(())

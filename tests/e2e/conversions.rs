@@ -1,7 +1,5 @@
 //! Tables that change their kind or widen a column to text, and replaced rows that are moved aside.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Server, wait_until};
@@ -38,7 +36,7 @@ const WEEK_2: &str = "a,2,2026-01-06,200,25,\nb,3,2026-01-09,400,,\n";
 fn an_events_table_becomes_keyed_with_text_columns_and_keeps_its_past() -> Result<()> {
     let mut server = Server::start_with(&SMALL)?;
     let identifier = "identifier: member\nnormalize: none\n";
-    apply(&server, &format!("{identifier}---\n{EVENTS}---\n{READERS}"))?;
+    server.apply(&format!("{identifier}---\n{EVENTS}---\n{READERS}"))?;
     load(&server, "week1.csv", WEEK_1)?;
     let before = load(&server, "week2.csv", WEEK_2)?["index"].to_string();
     assert_eq!(revenue(&server, &[])?, 903);
@@ -90,7 +88,7 @@ fn a_table_is_converted_in_every_direction_without_losing_a_row() -> Result<()> 
     let attributes = attributes.replace("time: day\n", "");
     let tag = "tag: last_amount\nsource: orders.amount\n";
     let all = format!("identifier: member\n---\n{attributes}---\n{tag}");
-    apply(&server, &all)?;
+    server.apply(&all)?;
     let first = load(&server, "lines.csv", LINES)?["index"].to_string();
     assert_eq!(revenue(&server, &[])?, 8 + 32);
     wait_until("the older rows of a member are moved aside", || {
@@ -101,8 +99,7 @@ fn a_table_is_converted_in_every_direction_without_losing_a_row() -> Result<()> 
         Vec::from_iter("table convert orders".split(' ').chain(flags.split(' ')))
     };
     let client = server.client();
-    let blocked = client.refused(&arguments("--kind events"))?.message;
-    ensure!(blocked.contains("last_amount"), "{blocked}");
+    client.fails_with(&arguments("--kind events"), "last_amount")?;
     let by_order = "--kind keyed --key order_no --key-scope table --time day";
     let by_order = [arguments(by_order), vec!["--delete-tag", "last_amount"]].concat();
     let planned = client.ask(&[&by_order[..], &["--dry-run"]].concat())?;
@@ -134,10 +131,9 @@ fn a_table_is_converted_in_every_direction_without_losing_a_row() -> Result<()> 
     client.ask(&arguments("--kind attributes"))?;
     assert_eq!(revenue(&server, &[])?, 8 + 64, "the latest by time");
 
-    let gone = write(&server, "gone.csv", "member\na\n")?;
+    let gone = server.file("gone.csv", "member\na\n")?;
     client.ask(&["load", &gone, "--table", "orders", "--delete"])?;
-    let blocked = client.refused(&arguments("--kind events"))?.message;
-    ensure!(blocked.contains("rows were deleted"), "{blocked}");
+    client.fails_with(&arguments("--kind events"), "rows were deleted")?;
     assert_eq!(revenue(&server, &[])?, 64);
     rename_and_delete(&server, tag)
 }
@@ -149,7 +145,7 @@ fn rename_and_delete(server: &Server, tag: &str) -> Result<()> {
     let document = renamed["document"].to_string();
     ensure!(document.contains("zh: 门店订单"), "{document}");
     let segment = "segment: big\nexpr: last_amount > 9\n";
-    apply(server, &format!("{tag}---\n{segment}"))?;
+    server.apply(&format!("{tag}---\n{segment}"))?;
     let delete = [
         "table",
         "delete",
@@ -158,8 +154,7 @@ fn rename_and_delete(server: &Server, tag: &str) -> Result<()> {
         "--delete-tag",
         "last_amount",
     ];
-    let blocked = client.refused(&delete)?.message;
-    ensure!(blocked.contains("used by segment big"), "{blocked}");
+    client.fails_with(&delete, "used by segment big")?;
     client.ask(&["tag", "show", "last_amount"])?;
     client.ask(&["segment", "delete", "big"])?;
     assert_eq!(client.ask(&delete)?["people_removed"], 2);
@@ -173,10 +168,10 @@ fn the_plan_of_table_wide_keys_does_not_count_replaced_versions() -> Result<()> 
     let keyed = EVENTS.replace("kind: events", "kind: keyed\nkey: [order_no]");
     let segment = "segment: big\nexpr: EXISTS (SELECT 1 FROM orders WHERE amount > 100)";
     let documents = format!("identifier: member\n---\n{segment}\n---\n{keyed}key_scope: person\n");
-    apply(&server, &documents)?;
+    server.apply(&documents)?;
     load(&server, "week2.csv", WEEK_2)?;
     load(&server, "week3.csv", "a,2,2026-01-06,50,25,\n")?;
-    let path = write(&server, "new.yaml", &format!("{keyed}key_scope: table\n"))?;
+    let path = server.file("new.yaml", &format!("{keyed}key_scope: table\n"))?;
     let plan = server.client().ask(&["plan", "-f", &path])?;
     assert_eq!(plan["segments"][0]["after"], 1, "{plan}");
     Ok(())
@@ -192,10 +187,10 @@ fn a_document_that_omits_a_key_scope_keeps_the_stored_one() -> Result<()> {
             server.client().ask(&["table", "show", "orders"])?["key_scope"].clone(),
         )
     };
-    apply(&server, &unscoped)?;
+    server.apply(&unscoped)?;
     assert_eq!(scope()?, "table");
-    apply(&server, &format!("{unscoped}key_scope: person\n"))?;
-    let again = apply(&server, &unscoped)?;
+    server.apply(&format!("{unscoped}key_scope: person\n"))?;
+    let again = server.apply(&unscoped)?;
     assert_eq!(again["changes"][1]["change"], "unchanged", "{again}");
     assert_eq!(scope()?, "person");
     Ok(())
@@ -208,12 +203,12 @@ fn a_new_column_that_captures_a_name_in_a_tag_is_reported() -> Result<()> {
     let tag = "tag: gifts_sent\nkind: int\nsql: SELECT oneid, count(*) AS value FROM orders WHERE \
                EXISTS (SELECT 1 FROM gifts WHERE id = coupon) GROUP BY oneid\n";
     let all = format!("identifier: member\n---\n{EVENTS}---\n{gifts}---\n{tag}");
-    apply(&server, &all)?;
+    server.apply(&all)?;
     let harmless = gifts.replace("id: int", "id: int, label: text");
-    let warnings = apply(&server, &harmless)?["warnings"].to_string();
+    let warnings = server.apply(&harmless)?["warnings"].to_string();
     ensure!(!warnings.contains("gifts_sent"), "{warnings}");
     let capturing = harmless.replace("id: int", "id: int, coupon: int");
-    let warnings = apply(&server, &capturing)?["warnings"].to_string();
+    let warnings = server.apply(&capturing)?["warnings"].to_string();
     let expected = "`coupon` in tag `gifts_sent` would refer to the new column";
     ensure!(warnings.contains(expected), "{warnings}");
     Ok(())
@@ -231,22 +226,21 @@ fn convert(server: &Server, keyed: &str) -> Result<()> {
     rejected(server, &attributes, &parts)?;
     let ordinary = READERS.replace("live: true\n", "");
     rejected(server, &format!("{keyed}---\n{ordinary}"), &parts[..1])?;
-    apply(server, &ordinary)?;
+    server.apply(&ordinary)?;
     rejected(server, keyed, &parts[..1])?;
     client.ask(&["tag", "run"])?;
     let misspelled = keyed.replace("[order_no]", "[order_nr]");
     let misspelled = misspelled.replace("columns: {", "columns: {order_nr: int, ");
     rejected(server, &misspelled, &["key column `order_nr`"])?;
 
-    let plan = client.ask(&["plan", "-f", &write(server, "plan.yaml", keyed)?])?;
+    let plan = client.ask(&["plan", "-f", &server.file("plan.yaml", keyed)?])?;
     let warnings = plan["warnings"].to_string();
     ensure!(warnings.contains("5 rows in effect instead of 6"), "{plan}");
-    let warnings = apply(server, keyed)?["warnings"].to_string();
+    let warnings = server.apply(keyed)?["warnings"].to_string();
     ensure!(warnings.contains("null in 2 of the 6 rows"), "{warnings}");
     client.ask(&["tag", "run"])?;
     assert_eq!(client.count("spent = 303")?, 1, "the tag is not skipped");
-    let rollback = client.refused(&["tag", "rollback", "spent", "--version", "1"])?;
-    ensure!(rollback.message.contains("is live"), "{rollback:?}");
+    client.fails_with(&["tag", "rollback", "spent", "--version", "1"], "is live")?;
     let moved = keyed.replace("time: day", "time: shipped");
     rejected(server, &moved, &["`time` of existing table"])
 }
@@ -260,8 +254,8 @@ fn widen(server: &Server, keyed: &str) -> Result<()> {
     let segment = "segment: big_coupon\nexpr: EXISTS (SELECT 1 FROM orders WHERE coupon = '25')\n";
     let tag = "tag: coupons\nkind: int\nsql: SELECT oneid, count(coupon) AS value FROM orders \
                GROUP BY oneid\n";
-    apply(server, tag)?;
-    let applied = apply(server, &format!("{widened}---\n{segment}"))?;
+    server.apply(tag)?;
+    let applied = server.apply(&format!("{widened}---\n{segment}"))?;
     let warning = "column `coupon` of table `orders` becomes text, which compares and sorts \
                    differently: check the tags that read it (`coupons`)";
     assert_eq!(applied["warnings"], json!([warning]));
@@ -277,27 +271,16 @@ fn revenue(server: &Server, flags: &[&str]) -> Result<i64> {
 }
 
 fn load(server: &Server, file: &str, rows: &str) -> Result<Value> {
-    let path = write(server, file, &format!("{HEADER}{rows}"))?;
+    let path = server.file(file, &format!("{HEADER}{rows}"))?;
     let command = ["load", &path, "--table", "orders", "--append"];
     let report = server.client().ask(&command)?;
     Ok(report["loads"][0].clone())
 }
 
-fn apply(server: &Server, documents: &str) -> Result<Value> {
-    let path = write(server, "documents.yaml", documents)?;
-    server.client().ask(&["apply", "-f", &path])
-}
-
 fn rejected(server: &Server, documents: &str, parts: &[&str]) -> Result<()> {
-    let path = write(server, "documents.yaml", documents)?;
+    let path = server.file("documents.yaml", documents)?;
     let message = server.client().refused(&["apply", "-f", &path])?.message;
     let is_complete = parts.iter().all(|part| message.contains(part));
     ensure!(is_complete, "expected {parts:?} in: {message}");
     Ok(())
-}
-
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text).with_context(|| name.to_owned())?;
-    Ok(path.display().to_string())
 }

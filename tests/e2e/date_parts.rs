@@ -1,7 +1,5 @@
 //! Date parts and anniversaries in segments, and the warning about overlapping funnel steps.
 
-use std::fs;
-
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Client, Server};
@@ -77,21 +75,16 @@ const CASES: [(&str, &str); 16] = [
 fn calendar_conditions_and_funnel_warnings() -> Result<()> {
     let server = Server::start_with(&["--timezone", "Asia/Shanghai", "--shards", "2"])?;
     let client = server.client();
-    let file = |name: &str, text: &str| -> Result<String> {
-        let path = server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    };
     let load = |path: &str, flags: &str| {
         let mut arguments = vec!["load", path, "--id", "member", "--create"];
         arguments.extend(flags.split(' '));
         client.ask(&arguments)
     };
-    let members = file("members.csv", MEMBERS)?;
+    let members = server.file("members.csv", MEMBERS)?;
     load(&members, "--table members --kind attributes")?;
-    let events = file("events.csv", EVENTS)?;
+    let events = server.file("events.csv", EVENTS)?;
     load(&events, "--table events --time at --event name")?;
-    client.ask(&["apply", "-f", &file("tags.yaml", DEFINITIONS)?])?;
+    server.apply(DEFINITIONS)?;
     client.ask(&["tag", "run", "--as-of", YEAR_END])?;
 
     for (expr, expected) in CASES {

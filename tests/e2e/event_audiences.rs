@@ -1,7 +1,5 @@
 //! Audiences, rule tags, funnels, paths and retention over a business event with two sources.
 
-use std::fs;
-
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Client, Server};
@@ -119,21 +117,11 @@ const AUDIENCES: [(&str, &str); 20] = [
 
 fn shop() -> Result<Server> {
     let server = Server::start()?;
-    let write = |name: &str, text: &str| -> Result<String> {
-        let path = server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
-    };
     let client = server.client();
-    client.ask(&["apply", "-f", &write("shop.yaml", DEFINITIONS)?])?;
+    server.apply(DEFINITIONS)?;
     let products = "sku,category\nball,toys\ntin,food\n";
     for (table, rows) in [("till", TILL), ("web", WEB), ("products", products)] {
-        client.ask(&[
-            "load",
-            &write(&format!("{table}.csv"), rows)?,
-            "--table",
-            table,
-        ])?;
+        server.load(table, &format!("{table}.csv"), rows)?;
     }
     client.ask(&["tag", "run"])?;
     Ok(server)
@@ -141,7 +129,7 @@ fn shop() -> Result<Server> {
 
 /// Some fields of each item in a list of a command's result.
 fn fields(client: &Client, command: &str, list: &str, names: [&str; 2]) -> Result<Value> {
-    let result = client.ask(&Vec::from_iter(command.split(' ')))?;
+    let result = client.run(command)?;
     let items = result[list]
         .as_array()
         .with_context(|| result.to_string())?;
@@ -191,8 +179,7 @@ fn conditions_and_analyses_count_occurrences_of_all_sources() -> Result<()> {
             "`sku` does not exist",
         ),
     ] {
-        let error = client.refused(&["count", expr])?.message;
-        assert!(error.contains(problem), "{error}");
+        client.fails_with(&["count", expr], problem)?;
     }
     Ok(())
 }

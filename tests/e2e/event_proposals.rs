@@ -4,25 +4,21 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, words};
 
 const EXPORTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/shop-exports");
 
 fn run(server: &Server, command: &str) -> Result<Value> {
-    server.client().ask(&Vec::from_iter(command.split(' ')))
+    server.client().run(command)
 }
 
 fn rejected(server: &Server, command: &str) -> Result<String> {
-    Ok(server
-        .client()
-        .refused(&Vec::from_iter(command.split(' ')))?
-        .message)
+    Ok(server.client().refused(&words(command))?.message)
 }
 
 /// Runs a command whose last argument is a file with this name and text.
 fn run_on(server: &Server, command: &str, name: &str, text: &str) -> Result<Value> {
-    let path = server.folder().join(name).display().to_string();
-    fs::write(&path, text)?;
+    let path = server.file(name, text)?;
     server
         .client()
         .ask(&Vec::from_iter(command.split(' ').chain([path.as_str()])))
@@ -238,8 +234,7 @@ fn totals_across_currencies_are_rejected() -> Result<()> {
             &["sql", "SELECT sum(amount), max(currency) FROM purchase"],
         ] {
             if is_mixed {
-                let error = client.refused(command)?.message;
-                assert!(error.contains("select one `currency`"), "{error}");
+                client.fails_with(command, "select one `currency`")?;
             } else {
                 client.ask(command)?;
             }

@@ -30,11 +30,11 @@ fn spark_directory(server: &Server) -> Result<()> {
     write(server, "cards/part-1.parquet", INT96)?;
     load(server, "cards", "cards", &[])?;
     let query = "SELECT note FROM cards WHERE valid_to = TIMESTAMP '2026-01-31 16:00:00Z'";
-    assert_eq!(sql(server, query)?, json!([{"note": "b"}]));
+    assert_eq!(server.client().rows(query)?, json!([{"note": "b"}]));
     let query = "SELECT get_json_object(visits, '$[0]') AS visit FROM cards \
                  WHERE valid_to > TIMESTAMP '9999-01-01 00:00:00Z'";
     assert_eq!(
-        sql(server, query)?,
+        server.client().rows(query)?,
         json!([{"visit": "9999-12-31T00:00:00Z"}])
     );
     Ok(())
@@ -45,7 +45,7 @@ fn workbook(server: &Server) -> Result<()> {
     load(server, "members.xlsx", "members", &["--keep-ids"])?;
     let query = "SELECT id, joined FROM members WHERE points = 5";
     assert_eq!(
-        sql(server, query)?,
+        server.client().rows(query)?,
         json!([{"id": "000123", "joined": "2025-10-13"}])
     );
 
@@ -60,7 +60,7 @@ fn workbook(server: &Server) -> Result<()> {
     assert_eq!(again["loads"][0]["already_loaded"], true, "{again}");
     assert!(again.to_string().contains("tagma load undo"), "{again}");
     assert_eq!(
-        sql(server, "SELECT count(*) AS n FROM earlier")?,
+        server.client().rows("SELECT count(*) AS n FROM earlier")?,
         json!([{"n": 2}])
     );
     Ok(())
@@ -87,7 +87,10 @@ fn json_maps(server: &Server) -> Result<()> {
     load(server, "c.json", "carts", &[])?;
     let query = "SELECT sum(CAST(get_json_object(cart, '$.tea') AS BIGINT)) AS tea, \
                  sum(p_x) AS x, sum(p_y) AS y FROM carts";
-    assert_eq!(sql(server, query)?, json!([{"tea": 5, "x": 1, "y": 4}]));
+    assert_eq!(
+        server.client().rows(query)?,
+        json!([{"tea": 5, "x": 1, "y": 4}])
+    );
     Ok(())
 }
 
@@ -102,8 +105,4 @@ fn load(server: &Server, name: &str, table: &str, flags: &[&str]) -> Result<Valu
     let path = path.to_string_lossy();
     let fixed = ["load", &path, "--table", table, "--id", "id", "--create"];
     server.client().ask(&[&fixed[..], flags].concat())
-}
-
-fn sql(server: &Server, query: &str) -> Result<Value> {
-    Ok(server.client().ask(&["sql", query])?["rows"].clone())
 }

@@ -51,14 +51,12 @@ fn a_new_server_takes_the_zone_of_its_machine_and_quiet_hours_need_one() -> Resu
         let flags = Vec::from_iter(["--shards=1"].into_iter().chain(flag));
         let server = Server::start_configured(&flags, variables, None, |_| Ok(()))?;
         assert_eq!(zone(server.client())?["timezone"], expected);
-        let file = server.folder().join("night.yaml");
         let hours = json!({"from": "20:00", "to": "08:00"});
         let channel = json!({"channel": "night", "kind": "sandbox", "quiet_hours": hours});
-        fs::write(&file, channel.to_string())?;
-        let apply = ["apply", "-f", &file.display().to_string()];
+        let file = server.file("night.yaml", &channel.to_string())?;
+        let apply = ["apply", "-f", &file];
         if machine == "Etc/UTC" {
-            let refused = server.client().refused(&apply)?;
-            assert!(refused.message.contains("need a time zone"), "{refused:?}");
+            server.client().fails_with(&apply, "need a time zone")?;
             server.client().ask(&["cluster", "timezone", "UTC"])?;
         }
         server.client().ask(&apply)?;
@@ -84,8 +82,7 @@ fn a_failed_channel_test_is_kept_until_an_edit_or_a_good_test() -> Result<()> {
     let (client, test) = (server.client(), ["channel", "test", "out"]);
     apply(client, "a")?;
     assert_eq!(has_failed(client)?, false);
-    let refused = client.refused(&test)?;
-    assert!(refused.message.contains("--channel-file-roots"));
+    client.fails_with(&test, "--channel-file-roots")?;
     assert_eq!(has_failed(client)?, true);
     apply(client, "b")?;
     assert_eq!(has_failed(client)?, false);

@@ -1,6 +1,6 @@
 //! Junk identifiers do not link unrelated people, and spellings of one identifier are equal.
 
-use std::{fs, process::Command};
+use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -16,19 +16,8 @@ const EVENTS: [&str; 7] = [
 /// Under these types, users who share a device are one person.
 const NOT_UNIQUE: &str = "{identifier: user, priority: 1}\n---\n{identifier: device, priority: 2}";
 
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
-}
-
-fn apply(server: &Server, documents: &str) -> Result<Value> {
-    let path = write(server, "documents.yaml", documents)?;
-    server.client().ask(&["apply", "-f", &path])
-}
-
 fn load(server: &Server, name: &str, text: &str, flags: &[&str]) -> Result<Value> {
-    let path = write(server, name, text)?;
+    let path = server.file(name, text)?;
     server.client().ask(&[&["load", &path], flags].concat())
 }
 
@@ -51,7 +40,7 @@ fn oneid(server: &Server, identifier: &str) -> Result<Value> {
 fn a_value_that_many_users_share_is_quarantined_and_links_none_of_them() -> Result<()> {
     let flags = ["--shards", "3", "--checkpoint-identifiers", "100"];
     let mut server = Server::start_with(&flags)?;
-    apply(&server, NOT_UNIQUE)?;
+    server.apply(NOT_UNIQUE)?;
     let done = load(&server, "a.csv", &users_of(JUNK, "u", 0..5_000), &EVENTS)?;
     let value = json!({"identifier_type": "device", "value": JUNK, "stronger_type": "user"});
     let report = json!({"count": 1, "unsplit": 0, "values": [value]});
@@ -71,7 +60,7 @@ fn a_value_that_many_users_share_is_quarantined_and_links_none_of_them() -> Resu
     server.restart()?;
     let done = load(&server, "d.csv", &users_of(JUNK, "v", 0..2), &EVENTS)?;
     ensure!(done.get("quarantined").is_none(), "{done}");
-    let path = write(&server, "e.csv", &users_of("till", "t", 20..21))?;
+    let path = server.file("e.csv", &users_of("till", "t", 20..21))?;
     let output = Command::new(binary()?)
         .args(["load", &path, "--table", "events"])
         .args(["--endpoint", server.client().endpoint()])
@@ -88,7 +77,7 @@ fn a_value_that_many_users_share_is_quarantined_and_links_none_of_them() -> Resu
 fn merged_users_get_their_oneids_back_and_a_quarantine_can_be_reverted() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
-    apply(&server, NOT_UNIQUE)?;
+    server.apply(NOT_UNIQUE)?;
     // Users 0 and 1 really share a device; the 28 others have their own.
     let own = events((0..30).map(|n| (format!("u{n}"), format!("d{}", n.max(1)))));
     load(&server, "own.csv", &own, &EVENTS)?;
@@ -108,10 +97,7 @@ fn merged_users_get_their_oneids_back_and_a_quarantine_can_be_reverted() -> Resu
     assert_eq!(done["quarantined"]["count"], 1, "{done}");
     assert_eq!(client.count("TRUE")?, 29);
 
-    apply(
-        &server,
-        "identifier: device\npriority: 2\nsharing_limit: off\n",
-    )?;
+    server.apply("identifier: device\npriority: 2\nsharing_limit: off\n")?;
     client.ask(&["identity", "release", &format!("device:{JUNK}")])?;
     client.ask(&["identity", "re-resolve"])?;
     assert_eq!(client.count("TRUE")?, 1);
@@ -133,8 +119,8 @@ fn a_type_keeps_its_version_until_its_document_names_another() -> Result<()> {
             device["sharing_limit"]
         ]))
     };
-    apply(&server, &types("normalize_version: 1\n"))?;
-    let again = apply(&server, &types(""))?;
+    server.apply(&types("normalize_version: 1\n"))?;
+    let again = server.apply(&types(""))?;
     assert_eq!(again["changes"][1]["change"], "unchanged", "{again}");
     assert_eq!(version_and_limit()?, json!([1, null]));
     load(&server, "a.csv", &users_of("undefined", "", 0..3), &EVENTS)?;
@@ -142,7 +128,7 @@ fn a_type_keeps_its_version_until_its_document_names_another() -> Result<()> {
     assert_eq!(client.count("TRUE")?, 2);
 
     let moved = types("normalize_version: 2\nblocked: [undefined]\n");
-    apply(&server, &moved)?;
+    server.apply(&moved)?;
     assert_eq!(version_and_limit()?, json!([2, 20]));
     client.ask(&["identity", "re-resolve"])?;
     assert_eq!(client.count("TRUE")?, 103);
@@ -175,7 +161,7 @@ fn spellings_are_equal_in_loads_lists_and_lookups() -> Result<()> {
     );
 
     let pasted = "phone,email\n\u{2068}+62 812-3456-789\u{2069},\n,two@example.com\u{200b}\n";
-    let path = write(&server, "opt_out.csv", pasted)?;
+    let path = server.file("opt_out.csv", pasted)?;
     let columns = ["--id", "phone", "--id", "email"];
     client.ask(
         &[

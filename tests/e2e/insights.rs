@@ -143,18 +143,11 @@ fn selections(client: &Client, expected: &Expected) -> Result<()> {
     assert_eq!(found["tags"][0]["groups"][0]["count"], 7, "{found}");
     // The limit is that of the whole expression, not of each step.
     let tops: Vec<String> = (1..=17).map(|n| format!("top(total, n => {n})")).collect();
-    let refused = client.refused(&["count", "--waterfall", &tops.join(" AND ")])?;
-    assert!(
-        refused
-            .message
-            .contains("uses top() and sample() more than 16 times"),
-        "{refused:?}"
-    );
-    let refused = client.refused(&["count", "top(city, n => 7)"])?;
-    assert!(
-        refused.message.contains("rank people by a number"),
-        "{refused:?}"
-    );
+    client.fails_with(
+        &["count", "--waterfall", &tops.join(" AND ")],
+        "uses top() and sample() more than 16 times",
+    )?;
+    client.fails_with(&["count", "top(city, n => 7)"], "rank people by a number")?;
     Ok(())
 }
 

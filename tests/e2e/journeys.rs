@@ -57,14 +57,9 @@ fn people_are_told_by_what_they_did_in_order() -> Result<()> {
     // Rows lie in runs and in memory.
     let server = Server::start_with(&["--shards", "2", "--flush-rows", "3"])?;
     let client = server.client();
-    let (events, tag) = (
-        server.folder().join("events.csv"),
-        server.folder().join("tag.yaml"),
-    );
-    fs::write(&events, EVENTS)?;
-    fs::write(&tag, TAG)?;
-    client.ask(&[&["load", &events.to_string_lossy()][..], &LOAD].concat())?;
-    client.ask(&["apply", "-f", &tag.to_string_lossy()])?;
+    let events = server.file("events.csv", EVENTS)?;
+    client.ask(&[&["load", &events][..], &LOAD].concat())?;
+    server.apply(TAG)?;
     client.ask(&["tag", "run", "city"])?;
     funnels(client)?;
     retention(client)?;
@@ -127,9 +122,10 @@ fn funnels(client: &Client) -> Result<()> {
     ensure!(steps(&funnel(&["--mode", "strict-order"])?) == [3, 1, 1]);
     ensure!(steps(&funnel(&["--exclude", "event = 'ping'"])?) == [3, 1, 1]);
     ensure!(steps(&funnel(&["--in", "city = 'Beijing'"])?) == [1, 1, 0]);
-    let refused =
-        client.refused(&["funnel", "city = 'a'", "--table", "evnts", "--window", "1d"])?;
-    ensure!(refused.message.contains("events"), "{}", refused.message);
+    client.fails_with(
+        &["funnel", "city = 'a'", "--table", "evnts", "--window", "1d"],
+        "events",
+    )?;
     Ok(())
 }
 

@@ -1,7 +1,5 @@
 //! Keyed and reference tables from files to tags, and tables that gain columns between two loads.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::Server;
@@ -66,8 +64,7 @@ fn corrections_references_and_new_columns_count_from_where_they_came() -> Result
 }
 
 fn first_loads(server: &Server) -> Result<u64> {
-    write(
-        server,
+    server.file(
         "stores.csv",
         "id,city,rank\ns1,Wuhan,1\ns2,Beijing,1\ns3,Beijing,1\n",
     )?;
@@ -79,7 +76,7 @@ fn first_loads(server: &Server) -> Result<u64> {
                   b,o2,1,s1,50,paid,2026-01-03\n\
                   c,o3,1,s3,7,paid,2026-01-01\n\
                   c,,1,s1,9,paid,2026-01-01\n";
-    write(server, "orders.csv", orders)?;
+    server.file("orders.csv", orders)?;
     let loaded = load(
         server,
         "orders.csv",
@@ -103,7 +100,7 @@ fn first_loads(server: &Server) -> Result<u64> {
         loaded["rows"] == 4 && loaded["rejected"] == 1,
         "a key is empty: {loaded}"
     );
-    write(server, "spent.yaml", TAG)?;
+    server.file("spent.yaml", TAG)?;
     ask(server, &["apply", "-f", "spent.yaml"])?;
     loaded["index"].as_u64().context("no index")
 }
@@ -114,9 +111,9 @@ fn corrections(server: &Server) -> Result<u64> {
                   a,o1,2,s1,20,paid,2026-01-02\n\
                   a,o1,1,s1,999,paid,2025-12-31\n\
                   b,o2,1,s1,50,refunded,2026-01-04\n";
-    write(server, "fixed.csv", orders)?;
+    server.file("fixed.csv", orders)?;
     load(server, "fixed.csv", &["--table", "orders"])?;
-    write(server, "moved.csv", "id,city,rank\ns3,Wuhan,2\n")?;
+    server.file("moved.csv", "id,city,rank\ns3,Wuhan,2\n")?;
     let loaded = load(server, "moved.csv", &["--table", "stores"])?;
     loaded["index"].as_u64().context("no index")
 }
@@ -125,15 +122,14 @@ fn corrections(server: &Server) -> Result<u64> {
 fn evolve(server: &Server) -> Result<()> {
     let late = "phone,order_id,line,store,amount,status,updated_at,channel\n\
                 a,o9,1,s1,1.50,paid,2026-01-09,app\n";
-    write(server, "late.csv", late)?;
+    server.file("late.csv", late)?;
     let refused = refused(server, &["load", "late.csv", "--table", "orders"])?;
     ensure!(
         refused.contains("a column `channel` that is not in table `orders`"),
         "{refused}"
     );
     ensure!(refused.contains("`tagma apply`"), "{refused}");
-    write(
-        server,
+    server.file(
         "table.yaml",
         &document("decimal(21,2)", "updated_at", "\n  channel: text"),
     )?;
@@ -143,7 +139,7 @@ fn evolve(server: &Server) -> Result<()> {
     ensure!(loaded["rows"] == 1, "{loaded}");
     let tag = "---\ntag: by_app\nkind: int\nsql: SELECT oneid, count(channel) AS value \
                FROM orders GROUP BY oneid\n";
-    write(server, "by_app.yaml", tag)?;
+    server.file("by_app.yaml", tag)?;
     ask(server, &["apply", "-f", "by_app.yaml"])?;
     run(server)?;
     ensure!(spent(server, "a", 121)?, "100 + 20 + 1.50, whole");
@@ -183,12 +179,12 @@ fn refusals(server: &Server) -> Result<()> {
         ),
     ];
     for (text, expected) in cases {
-        write(server, "wrong.yaml", &text)?;
+        server.file("wrong.yaml", &text)?;
         let told = refused(server, &["apply", "-f", "wrong.yaml"])?;
         ensure!(told.contains(expected), "{told}");
     }
     let alone = "tag: lost\nkind: int\nsql: SELECT rank AS oneid, rank AS value FROM stores\n";
-    write(server, "wrong.yaml", alone)?;
+    server.file("wrong.yaml", alone)?;
     let told = refused(server, &["apply", "-f", "wrong.yaml"])?;
     ensure!(
         told.contains("must be the unchanged `oneid` column of a table"),
@@ -284,8 +280,4 @@ fn located(server: &Server, arguments: &[&str]) -> Vec<String> {
         _ => (*argument).to_owned(),
     };
     arguments.iter().map(place).collect()
-}
-
-fn write(server: &Server, name: &str, text: &str) -> Result<()> {
-    fs::write(server.folder().join(name), text).with_context(|| name.to_owned())
 }

@@ -1,7 +1,5 @@
 //! Warnings about documents and loads that are valid, but would give wrong numbers.
 
-use std::fs;
-
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use tagma_tests::harness::Server;
@@ -20,24 +18,24 @@ fn identifier_rules(server: &Server) -> Result<()> {
     let table = "table: visits\nkind: events\nidentifiers: {member: member, device: device}\n\
                  event: event\ncolumns: {event: text}\n";
     let documents = format!("{types}---\n{table}");
-    warns(&apply(server, &documents)?, &[])?;
+    warns(&server.apply(&documents)?, &[])?;
     let changed = "until you run `tagma identity re-resolve`";
     let weaker = "identifier: device\npriority: 2\n";
-    warns(&apply(server, weaker)?, &[changed])?;
+    warns(&server.apply(weaker)?, &[changed])?;
     // A document that omits the priority keeps it.
     let blocking = "identifier: device\nblocked: [till]\n";
-    warns(&apply(server, blocking)?, &[changed])?;
+    warns(&server.apply(blocking)?, &[changed])?;
     let stronger = format!("{blocking}priority: 1\n");
-    warns(&apply(server, &stronger)?, &[changed])
+    warns(&server.apply(&stronger)?, &[changed])
 }
 
 fn mistyped_event(server: &Server) -> Result<()> {
     let tag = |name: &str, event: &str| {
         let form = format!("{{table: visits, event: {event}, function: count}}");
-        apply(server, &format!("tag: {name}\naggregate: {form}\n"))
+        server.apply(&format!("tag: {name}\naggregate: {form}\n"))
     };
     warns(&tag("before_any_row", "view")?, &[])?;
-    load(server, "visits", "member,event\na,purchase\nb,view\n")?;
+    server.load("visits", "rows.csv", "member,event\na,purchase\nb,view\n")?;
     warns(&tag("purchases", "purchase")?, &[])?;
     let expected = "event `purchse`, so it selects nothing for `typo`; did you mean `purchase`?";
     warns(&tag("typo", "[view, purchse]")?, &[expected])?;
@@ -48,12 +46,18 @@ fn omitted_columns(server: &Server) -> Result<()> {
     let table = "table: orders\nkind: keyed\nkey: [id]\nkey_scope: table\n\
                  identifiers: {member: member}\n\
                  columns: {id: int, status: text, amount: int, unused: text}\n";
-    warns(&apply(server, table)?, &[])?;
+    warns(&server.apply(table)?, &[])?;
     let complete = "member,id,status,amount\na,1,paid,10\na,2,paid,20\nb,3,paid,30\n";
-    warns(&load(server, "orders", complete)?, &[])?;
-    warns(&load(server, "orders", "member,id,status\nb,4,new\n")?, &[])?;
+    warns(&server.load("orders", "rows.csv", complete)?, &[])?;
+    warns(
+        &server.load("orders", "rows.csv", "member,id,status\nb,4,new\n")?,
+        &[],
+    )?;
     let corrections = "member,id,status\na,1,shipped\nb,3,shipped\nb,4,paid\n";
-    let held = format!("{:#?}", load(server, "orders", corrections).err());
+    let held = format!(
+        "{:#?}",
+        server.load("orders", "rows.csv", corrections).err()
+    );
     ensure!(
         held.contains("it lacks `amount`, and its rows would replace"),
         "{held}"
@@ -64,7 +68,10 @@ fn omitted_columns(server: &Server) -> Result<()> {
             .count("(SELECT sum(amount) FROM orders) = 30")?,
         2
     );
-    warns(&load(server, "orders", "id,_deleted\n2,true\n")?, &[])
+    warns(
+        &server.load("orders", "rows.csv", "id,_deleted\n2,true\n")?,
+        &[],
+    )
 }
 
 /// A list lacks the digests of a later hashed form, and writing it again adds them.
@@ -73,15 +80,15 @@ fn list_before_hashed_form(server: &Server) -> Result<()> {
     client.ask(&["list", "create", "excluded", "member:abc"])?;
     let form = "{identifier: hashed, normalize: md5, hash_of: member}\n---\n\
                 {table: market, kind: events, identifiers: {hashed: h}, columns: {n: int}}";
-    let held = apply(server, form).err().map(|error| format!("{error:#}"));
+    let held = server.apply(form).err().map(|error| format!("{error:#}"));
     ensure!(held.is_some_and(|error| error.contains("static lists")));
     let form = form.replace("hash_of: member", "hash_of: member, confirmed: true");
-    warns(&apply(server, &form)?, &["starts a re-resolution"])?;
-    warns(&apply(server, &form)?, &[])?;
+    warns(&server.apply(&form)?, &["starts a re-resolution"])?;
+    warns(&server.apply(&form)?, &[])?;
     // The MD5 of `abc`.
-    load(
-        server,
+    server.load(
         "market",
+        "rows.csv",
         "h,n\n900150983cd24fb0d6963f7d28e17f72,1\n",
     )?;
     assert_eq!(client.count("list('excluded')")?, 0);
@@ -99,19 +106,4 @@ fn warns(output: &Value, parts: &[&str]) -> Result<()> {
         ensure!(warning.contains(part), "expected {part} in {output}");
     }
     Ok(())
-}
-
-fn apply(server: &Server, documents: &str) -> Result<Value> {
-    let path = server.folder().join("documents.yaml");
-    fs::write(&path, documents)?;
-    server
-        .client()
-        .ask(&["apply", "-f", &path.to_string_lossy()])
-}
-
-fn load(server: &Server, table: &str, rows: &str) -> Result<Value> {
-    let path = server.folder().join("rows.csv");
-    fs::write(&path, rows)?;
-    let path = path.to_string_lossy();
-    server.client().ask(&["load", &path, "--table", table])
 }

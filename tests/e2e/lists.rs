@@ -14,31 +14,19 @@ const PEOPLE: u64 = 12_000;
 
 fn start() -> Result<Server> {
     let server = Server::start()?;
-    let write = |name: &str, text: &str| -> Result<String> {
-        let path = server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    };
     let types = tables(&[("phone", ""), ("card", "")]);
-    let tables = write("tables.yaml", &format!("{types}---\n{TAGS}"))?;
-    server.client().ask(&["apply", "-f", &tables])?;
+    server.apply(&format!("{types}---\n{TAGS}"))?;
     let mut rows = "phone,card,amount\n".to_owned();
     for number in 0..PEOPLE {
         writeln!(rows, "p{number},,{number}")?;
     }
-    let orders = write("orders.csv", &rows)?;
-    let client = server.client();
-    client.ask(&["load", &orders, "--table", "orders"])?;
-    client.ask(&["tag", "run"])?;
+    server.load("orders", "orders.csv", &rows)?;
+    server.client().ask(&["tag", "run"])?;
     Ok(server)
 }
 
 fn load(server: &Server, name: &str, row: &str) -> Result<()> {
-    let path = server.folder().join(name);
-    fs::write(&path, format!("phone,card,amount\n{row}\n"))?;
-    let path = path.to_string_lossy();
-    let client = server.client();
-    client.ask(&["load", &path, "--table", "orders"])?;
+    server.load("orders", name, &format!("phone,card,amount\n{row}\n"))?;
     Ok(())
 }
 
@@ -46,14 +34,12 @@ fn load(server: &Server, name: &str, row: &str) -> Result<()> {
 fn a_list_of_many_people_follows_who_they_are() -> Result<()> {
     let server = start()?;
     let client = server.client();
-    let file = server.folder().join("staff.csv");
     let mut text = "name,mobile,no\n".to_owned();
     for number in 0..PEOPLE - 500 {
         writeln!(text, "n{number},p{number},")?;
     }
     text.push_str("later,,c1\nnobody,0000,\n");
-    fs::write(&file, text)?;
-    let file = file.to_string_lossy();
+    let file = server.file("staff.csv", &text)?;
     let from = ["--file", &file, "--id", "phone=mobile", "--id", "card=no"];
     let made = client.ask(&[&["list", "create", "staff"][..], &from].concat())?;
     ensure!(made["people"] == PEOPLE - 500, "{made}");
@@ -90,19 +76,11 @@ fn names_are_checked_and_used_lists_stay() -> Result<()> {
     let server = start()?;
     let client = server.client();
     client.ask(&["list", "create", "staff", "phone:p1", "phone:p2"])?;
-    let refused = client.refused(&["count", "list('stuff')"])?;
-    ensure!(
-        refused.message.contains("did you mean `staff`"),
-        "{refused:?}"
-    );
-    let again = client.refused(&["list", "create", "staff", "phone:p1"])?;
-    ensure!(again.kind == "already_exists", "{again:?}");
-    let path = server.folder().join("customers.yaml");
-    fs::write(&path, "segment: customers\nexpr: NOT list('staff')\n")?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    client.fails_with(&["count", "list('stuff')"], "did you mean `staff`")?;
+    client.fails_as(&["list", "create", "staff", "phone:p1"], "already_exists")?;
+    server.apply("segment: customers\nexpr: NOT list('staff')\n")?;
     ensure!(client.count("segment('customers')")? == PEOPLE - 2);
-    let used = client.refused(&["list", "delete", "staff"])?;
-    ensure!(used.message.contains("customers"), "{used:?}");
+    client.fails_with(&["list", "delete", "staff"], "customers")?;
     client.ask(&["segment", "delete", "customers"])?;
     client.ask(&["list", "delete", "staff"])?;
     ensure!(client.ask(&["list", "list"])?["lists"] == serde_json::json!([]));
@@ -112,17 +90,11 @@ fn names_are_checked_and_used_lists_stay() -> Result<()> {
 /// Conditions of rules name lists, too.
 fn rules(server: &Server, client: &Client) -> Result<()> {
     client.ask(&["list", "create", "vip", "phone:p7"])?;
-    let path = server.folder().join("level.yaml");
     let rule = "{when: \"list('vip')\", value: best}";
-    fs::write(
-        &path,
-        format!("tag: level\nkind: category\nrules:\n- {rule}\n"),
-    )?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(&format!("tag: level\nkind: category\nrules:\n- {rule}\n"))?;
     client.ask(&["tag", "run", "level"])?;
     ensure!(client.count("level = 'best'")? == 1);
-    let used = client.refused(&["list", "delete", "vip"])?;
-    ensure!(used.message.contains("tag level"), "{used:?}");
+    client.fails_with(&["list", "delete", "vip"], "tag level")?;
     Ok(())
 }
 
@@ -142,8 +114,7 @@ fn a_frozen_segment_stays_as_it_was() -> Result<()> {
     ensure!(client.count("list('best')")? == 1_000);
     let inside = client.ask(&["contains", "list('best')", "--person", "phone:p1"])?;
     ensure!(inside["contains"] == true, "{inside}");
-    let refused = client.refused(&["list", "add", "best", "phone:p2"])?;
-    ensure!(refused.kind == "conflict", "{refused:?}");
+    client.fails_as(&["list", "add", "best", "phone:p2"], "conflict")?;
     Ok(())
 }
 
@@ -274,10 +245,8 @@ fn a_cursor_brings_exactly_the_rest() -> Result<()> {
 fn what_is_wrong_with_one_name_is_told_of_that_name() -> Result<()> {
     let server = start()?;
     let client = server.client();
-    let path = server.folder().join("saved.yaml");
     let saved = "segment: small\nexpr: total < 10\n---\nsegment: large\nexpr: total >= 10\n";
-    fs::write(&path, saved)?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(saved)?;
     let of = [
         "segment",
         "of",
@@ -305,11 +274,9 @@ fn what_is_wrong_with_one_name_is_told_of_that_name() -> Result<()> {
 fn a_watched_segment_tells_everybody_who_moves_once() -> Result<()> {
     let mut server = start()?;
     let client = server.client().clone();
-    let path = server.folder().join("rich.yaml");
     let document = "segment: rich\nstanding: true\n";
     let first = "expr: (SELECT sum(amount) FROM orders) >= 11990\n";
-    fs::write(&path, format!("{document}{first}"))?;
-    let applied = client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    let applied = server.apply(&format!("{document}{first}"))?;
     let until = applied["index"].to_string();
     let everybody = client.ask(&["segment", "watch", "rich", "--until", &until])?;
     ensure!(
@@ -340,7 +307,6 @@ fn a_watched_segment_tells_everybody_who_moves_once() -> Result<()> {
     };
     ensure!(moved["entered"] == oneid("phone:p5")?, "{moved}");
     ensure!(moved["left"] == oneid("phone:p11999")?, "{moved}");
-    let refused = client.refused(&["segment", "watch", "poor"])?;
-    ensure!(refused.kind == "not_found", "{refused:?}");
+    client.fails_as(&["segment", "watch", "poor"], "not_found")?;
     Ok(())
 }

@@ -1,7 +1,5 @@
 //! Live tags over a purchase whose orders and lines are in two tables.
 
-use std::fs;
-
 use anyhow::Result;
 use tagma_tests::harness::Server;
 
@@ -38,27 +36,19 @@ live: true
 rules: [{when: \"EXISTS (SELECT 1 FROM purchase WHERE sku = 'tea')\", value: true}]
 ";
 
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
-}
-
 fn load(server: &Server, table: &str, rows: &str) -> Result<()> {
     let header = match table {
         "orders" => "order_id,member,at,state",
         _ => "item_id,order_id,sku,price",
     };
-    let path = write(server, "rows.csv", &format!("{header}\n{rows}\n"))?;
-    server.client().ask(&["load", &path, "--table", table])?;
+    server.load(table, "rows.csv", &format!("{header}\n{rows}\n"))?;
     Ok(())
 }
 
 /// Ann has bought tea for 30 and a mug for 20, and Bob a mug for 7.
 fn start() -> Result<Server> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let documents = write(&server, "documents.yaml", DOCUMENTS)?;
-    server.client().ask(&["apply", "-f", &documents])?;
+    server.apply(DOCUMENTS)?;
     let orders = "1,ann,2026-03-01,paid\n2,bob,2026-03-02,paid";
     load(&server, "orders", orders)?;
     load(&server, "items", "1,1,tea,30\n2,1,mug,20\n3,2,mug,7")?;

@@ -3,7 +3,7 @@
 
 mod forms;
 
-use std::{collections::BTreeMap, fs, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use anyhow::{Context, Result, ensure};
 use arrow::{
@@ -169,7 +169,7 @@ impl Stream {
 #[test]
 fn what_is_acknowledged_is_in_live_tags() -> Result<()> {
     let mut server = Server::start_with(&SMALL)?;
-    apply(&server, "live.yaml", DOCUMENTS)?;
+    server.apply(DOCUMENTS)?;
     is_live(server.client(), "payments")?;
     is_live(server.client(), "last_page")?;
     is_live(server.client(), "visits_so_far")?;
@@ -226,13 +226,6 @@ fn stream(
         ensure!(counted == expected, "at {index}: {counted}, not {expected}");
     }
     Ok(())
-}
-
-fn apply(server: &Server, name: &str, text: &str) -> Result<()> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    let path = path.display().to_string();
-    server.client().ask(&["apply", "-f", &path]).map(drop)
 }
 
 /// Its first run begins by itself.

@@ -1,23 +1,15 @@
 //! Exported files, from the command line to the answers of a real server.
 
-use std::fs;
-
 use anyhow::Result;
 use serde_json::{Value, json};
 use tagma_tests::harness::Server;
 
 /// Writes a file and loads it into `table`: the load's report.
 fn load(server: &Server, table: &str, text: &str, flags: &[&str]) -> Result<Value> {
-    let path = server.folder().join(format!("{table}.csv"));
-    fs::write(&path, text)?;
-    let path = path.to_string_lossy();
+    let path = server.file(&format!("{table}.csv"), text)?;
     let command = ["load", &path, "--table", table, "--id", "user", "--create"];
     let answer = server.client().ask(&[&command[..], flags].concat())?;
     Ok(answer["loads"][0].clone())
-}
-
-fn rows(server: &Server, sql: &str) -> Result<Value> {
-    Ok(server.client().ask(&["sql", sql])?["rows"].clone())
 }
 
 #[test]
@@ -33,13 +25,13 @@ fn a_payment_statement_loads_once_and_without_its_totals() -> Result<()> {
     assert_eq!(report["rejected"], 0, "{report}");
     assert_eq!(report["null_markers"], json!({"金额_元": 1}));
     let sql = "SELECT count(*) AS n FROM bill WHERE 商品_名称 = '面膜' AND 金额_元 = 99";
-    assert_eq!(rows(&server, sql)?, json!([{"n": 1}]));
+    assert_eq!(server.client().rows(sql)?, json!([{"n": 1}]));
 
     let other_flags = ["--null-value", "N/A", "--skip-footer", "2"];
     let again = load(&server, "bill", statement, &other_flags)?;
     let advice = again["advice"].as_str().unwrap_or_default();
     assert!(advice.contains("tagma load undo"), "{again}");
-    let all = rows(&server, "SELECT count(*) AS n FROM bill")?;
+    let all = server.client().rows("SELECT count(*) AS n FROM bill")?;
     assert_eq!(all, json!([{"n": 2}]));
 
     // A table without columns of its own.
@@ -60,7 +52,7 @@ fn a_table_that_adds_columns_takes_those_of_later_files() -> Result<()> {
     load(&server, "events", "user,Page Depth\nu2,3\n", &[])?;
     let sql = "SELECT n, page_depth FROM events ORDER BY n";
     let expected = json!([{"n": 1, "page_depth": null}, {"n": null, "page_depth": 3}]);
-    assert_eq!(rows(&server, sql)?, expected);
+    assert_eq!(server.client().rows(sql)?, expected);
     Ok(())
 }
 
@@ -73,7 +65,7 @@ fn a_table_remembers_the_notation_of_its_first_file() -> Result<()> {
     load(&server, "sales", january, &["--time", "day"])?;
     load(&server, "sales", february, &[])?;
     let sql = "SELECT CAST(sum(amount) AS BIGINT) AS total FROM sales WHERE month(day) = 2";
-    assert_eq!(rows(&server, sql)?, json!([{"total": 5050}]));
+    assert_eq!(server.client().rows(sql)?, json!([{"total": 5050}]));
 
     // Like a table of an earlier version, which remembers nothing and has misread a file.
     let misread = "user;amount\nu1;3.000\nu2;850\n";
@@ -84,14 +76,11 @@ fn a_table_remembers_the_notation_of_its_first_file() -> Result<()> {
     let next = "user;amount\nu1;4.000\n";
     let error = load(&server, "earlier", next, &[]).expect_err("ambiguous");
     assert!(format!("{error:#}").contains("is ambiguous"), "{error:#}");
-    let definition = server.folder().join("earlier.yaml");
     let text = "table: earlier\nkind: events\ndecimal_mark: comma\nidentifiers: {user: user}\n\
                 columns: {amount: \"decimal(18,2)\"}\n";
-    fs::write(&definition, text)?;
-    let definition = definition.to_string_lossy();
-    server.client().ask(&["apply", "-f", &definition])?;
+    server.apply(text)?;
     load(&server, "earlier", next, &[])?;
     let sql = "SELECT CAST(sum(amount) AS BIGINT) AS total FROM earlier";
-    assert_eq!(rows(&server, sql)?, json!([{"total": 4853}]));
+    assert_eq!(server.client().rows(sql)?, json!([{"total": 4853}]));
     Ok(())
 }

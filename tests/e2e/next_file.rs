@@ -82,20 +82,13 @@ struct Shop(Server);
 impl Shop {
     fn start() -> Result<Self> {
         let shop = Self(Server::start_with(&["--shards=2"])?);
-        let file = shop.write("tables.yaml", TABLES)?;
-        shop.0.client().ask(&["apply", "-f", &file])?;
+        shop.0.apply(TABLES)?;
         Ok(shop)
-    }
-
-    fn write(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.0.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
     }
 
     /// Returns the file's report.
     fn load(&self, table: &str, csv: &str, flags: &[&str]) -> Result<Value> {
-        let file = self.write("export.csv", csv)?;
+        let file = self.0.file("export.csv", csv)?;
         let mut arguments = vec!["load", &file, "--table", table];
         arguments.extend(flags);
         Ok(self.0.client().ask(&arguments)?["loads"][0].take())
@@ -115,7 +108,7 @@ impl Shop {
         let files = parts
             .iter()
             .enumerate()
-            .map(|(number, csv)| self.write(&format!("part-{number}.csv"), csv));
+            .map(|(number, csv)| self.0.file(&format!("part-{number}.csv"), csv));
         let files: Vec<String> = files.collect::<Result<_>>()?;
         let mut command = vec!["load", "--table=orders", "--allow-deletions"];
         command.extend(files.iter().map(String::as_str));
@@ -337,7 +330,7 @@ fn an_older_complete_list_is_held() -> Result<()> {
     let sessions = || shop.numbers("sessions", "cards");
     let list = |day: u32, left: u32| {
         let csv = format!("member,card,sessions\nm1,a,{left}\n");
-        shop.write(&format!("cards_202603{day:02}.csv"), &csv)
+        shop.0.file(&format!("cards_202603{day:02}.csv"), &csv)
     };
     client.ask(&["load", &list(21, 3)?, "--table=cards"])?;
     let older = list(14, 6)?;
@@ -433,7 +426,8 @@ fn the_lines_of_a_repeated_order_replace_its_stored_lines() -> Result<()> {
 fn a_list_that_was_modified_earlier_is_held() -> Result<()> {
     let shop = Shop::start()?;
     let load = |left: u32, days_ago: u64, flag: &str| -> Result<Value> {
-        let path = shop.write("cards.csv", &format!("member,card,sessions\nm1,a,{left}\n"))?;
+        let csv = format!("member,card,sessions\nm1,a,{left}\n");
+        let path = shop.0.file("cards.csv", &csv)?;
         let modified = SystemTime::now() - Duration::from_secs(days_ago * 86_400);
         let file = File::options().write(true).open(&path)?;
         file.set_modified(modified)?;
@@ -453,7 +447,8 @@ fn a_confirmed_range_counts_no_rejected_row_and_is_no_problem() -> Result<()> {
     let shop = Shop::start()?;
     let client = shop.0.client();
     shop.load("orders", &orders(1..=40), &[])?;
-    let file = shop.write("few.csv", &(orders([1, 41]) + ",2026-03-01,42\n"))?;
+    let few = orders([1, 41]) + ",2026-03-01,42\n";
+    let file = shop.0.file("few.csv", &few)?;
     let done = client.ask(&["load", &file, "--table=orders", "--allow-deletions"])?;
     assert_eq!(done["loads"][0]["rejected"], 1);
     assert_eq!(done["range"]["added"], 1);
@@ -498,7 +493,7 @@ fn an_interrupted_export_is_completed_only_with_all_of_its_files() -> Result<()>
         let ids = || shop.numbers("id", "orders");
         shop.load("orders", &orders(1..=5), &[])?;
         let parts = shop.interrupt(&[&orders([1, 2]), &orders([3, 4])], is_closed)?;
-        let broken = shop.write("broken.csv", "who,what\nann,1\n")?;
+        let broken = shop.0.file("broken.csv", "who,what\nann,1\n")?;
 
         let load = |rest: &[&str]| {
             let command = [&["load", "--table=orders", &parts[0]], rest].concat();
@@ -525,13 +520,15 @@ fn an_interrupted_export_is_checked_again_after_any_change() -> Result<()> {
     shop.load("orders", &orders(1..=5), &[])?;
     let parts = shop.interrupt(&[&orders([1, 2]), &orders([3, 4])], true)?;
     // Alone, this export would be accepted: it replaces order 5 by order 6.
-    let changed = shop.write("changed.csv", &orders([3, 4, 6]))?;
+    let changed = shop.0.file("changed.csv", &orders([3, 4, 6]))?;
     assert!(load(&[&parts[0], &changed]).is_err());
     assert_eq!(ids()?, [1, 2, 3, 4, 5]);
 
     // Completing it must not delete the rows of an export that was interrupted later.
-    let saved =
-        |part: usize| shop.write(&format!("{part}.csv"), &fs::read_to_string(&parts[part])?);
+    let saved = |part: usize| {
+        shop.0
+            .file(&format!("{part}.csv"), &fs::read_to_string(&parts[part])?)
+    };
     let earlier = [saved(0)?, saved(1)?];
     shop.interrupt(&[&orders([7, 8]), &orders([9])], true)?;
     assert!(load(&[&earlier[0], &earlier[1]]).is_err());

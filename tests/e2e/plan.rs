@@ -27,13 +27,11 @@ fn a_plan_tells_whom_a_change_moves_and_is_applied_as_it_was_shown() -> Result<(
     let server = Server::start()?;
     define(server.client(), server.folder())?;
     let client = server.client();
-    let documents = server.folder().join("changed.yaml");
-    fs::write(&documents, CHANGED)?;
-    let documents = documents.to_string_lossy();
+    let documents = server.file("changed.yaml", CHANGED)?;
     let plan = server.folder().join("plan.json");
     let plan = plan.to_string_lossy();
 
-    let regular = count(client, "regular AND segment('big')")?;
+    let regular = client.count("regular AND segment('big')")?;
     let people = Expected::after(0).people();
     let planned = client.ask(&["plan", "-f", &documents, "--out", &plan, "--sample", "3"])?;
     let changes = planned["changes"].as_array().context("changes")?;
@@ -44,10 +42,10 @@ fn a_plan_tells_whom_a_change_moves_and_is_applied_as_it_was_shown() -> Result<(
     assert_eq!(changes[1]["keys"], key);
 
     let [before, after] = [
-        count(client, "total >= 1000")?,
-        count(client, "total >= 500")?,
+        client.count("total >= 1000")?,
+        client.count("total >= 500")?,
     ];
-    let later = count(client, "regular AND total >= 500")?;
+    let later = client.count("regular AND total >= 500")?;
     let sizes = |name: &str| effect(&planned, name);
     assert_eq!(
         sizes("big")?,
@@ -74,12 +72,12 @@ fn a_plan_tells_whom_a_change_moves_and_is_applied_as_it_was_shown() -> Result<(
     check_values(client, &planned["segments"][0]["entered_values"])?;
 
     assert_eq!(
-        count(client, "segment('big')")?,
+        client.count("segment('big')")?,
         before,
         "nothing has changed yet"
     );
     client.ask(&["apply", "--plan", &plan])?;
-    assert_eq!(count(client, "segment('big')")?, after);
+    assert_eq!(client.count("segment('big')")?, after);
     as_it_was(client, &planned)?;
     let refused = client.refused(&["apply", "--plan", &plan])?;
     assert_eq!(refused.kind, "conflict");
@@ -169,8 +167,7 @@ fn a_plan_that_empties_a_segment_in_use_says_so_and_a_wrong_one_is_refused() -> 
     ] {
         let arguments = plan(text)?;
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        let refused = server.client().refused(&arguments)?;
-        assert!(refused.message.contains(expected), "{}", refused.message);
+        server.client().fails_with(&arguments, expected)?;
     }
     Ok(())
 }
@@ -211,14 +208,14 @@ fn what_no_document_defines_is_deleted_by_prune_unless_something_reads_it() -> R
     let breaking = planned["breaking"].as_array().context("breaking")?;
     assert_eq!(breaking.len(), 4, "{planned}");
     let both = ["segment('big')", "segment('big_regular')"];
-    let [big, gone] = both.map(|expr| count(client, expr));
+    let [big, gone] = both.map(|expr| client.count(expr));
     let (big, gone) = (big?, gone?);
     let expected = [json!(gone), json!(0), json!(0), json!(gone)];
     assert_eq!(effect(&planned, "big_regular")?, expected);
 
     client.ask(&["apply", "--plan", &plan])?;
     assert_eq!(
-        count(client, "segment('big')")?,
+        client.count("segment('big')")?,
         big,
         "what is defined stays"
     );
@@ -251,11 +248,6 @@ fn as_it_was(client: &Client, planned: &Value) -> Result<()> {
         "{explained}"
     );
     Ok(())
-}
-
-fn count(client: &Client, expr: &str) -> Result<u64> {
-    let counted = client.ask(&["count", expr])?;
-    counted["count"].as_u64().context("a count")
 }
 
 /// Size before and after, who enters, who leaves.
@@ -325,7 +317,7 @@ fn a_plan_tells_what_the_next_run_of_a_tag_does_to_segments_where_that_is_known(
     client.ask(&["tag", "run", "size"])?;
     for (name, foretold) in ["middles", "others"].into_iter().zip(foretold) {
         let [before, after, entered, left] = foretold?;
-        let now = count(client, &format!("segment('{name}')"))?;
+        let now = client.count(&format!("segment('{name}')"))?;
         assert_eq!(after, json!(now), "{name}");
         assert_ne!(before, after, "{name}");
         let [before, entered, left] = [before, entered, left].map(|n| n.as_u64());

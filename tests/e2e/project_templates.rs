@@ -125,12 +125,10 @@ fn health_recommends_packages_and_alerts_on_a_new_risk() -> Result<()> {
     wait_for_tasks(client, at_risk)?;
     let fitting = client.count("pressure_band = '偏高' AND next_package = '心血管专项'")?;
     assert!(2 * fitting > client.count("pressure_band = '偏高'")?);
-    let file = server.folder().join("new.csv");
     let rows = "member_id,checked_at,systolic,diastolic,glucose,bmi\n\
                 NEW,2024-01-01 09:00:00,120,80,6.0,22.0\n\
                 NEW,2025-01-01 09:00:00,190,80,5.0,22.0\n";
-    fs::write(&file, rows)?;
-    client.ask(&["load", &file.display().to_string(), "--table", "checkups"])?;
+    server.load("checkups", "new.csv", rows)?;
     client.ask(&["tag", "run"])?;
     let trends = "systolic = 190 AND systolic_trend = '上升' AND glucose_trend = '下降'";
     assert_eq!(client.count(trends)?, 1);

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
-use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
@@ -57,15 +56,8 @@ fn random_funnels_and_retentions_are_those_of_the_oracle() -> Result<()> {
         let at = print_timestamp(second * 1_000_000);
         writeln!(text, "p{person},{at},{}", ACTIONS[*action])?;
     }
-    let file = server.folder().join("events.csv");
-    fs::write(&file, text)?;
-    let load = [
-        "load",
-        &file.to_string_lossy(),
-        "--table",
-        "events",
-        "--create",
-    ];
+    let file = server.file("events.csv", &text)?;
+    let load = ["load", &file, "--table", "events", "--create"];
     let columns = ["--id", "person", "--time", "at", "--event", "action"];
     client.ask(&[&load[..], &columns].concat())?;
     for _ in 0..40 {

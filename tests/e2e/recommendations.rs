@@ -1,6 +1,6 @@
 //! Affinity and `recommend` tags over purchases with planted patterns, at 1 and 3 shards.
 
-use std::{collections::BTreeSet, fs};
+use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
@@ -70,12 +70,6 @@ fn pet(n: u32) -> &'static str {
     }
 }
 
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.display().to_string())
-}
-
 fn shop(shards: &str) -> Result<Server> {
     let server = Server::start_with(&["--shards", shards])?;
     let (mut members, mut orders) = ("id,n,pet\n".to_owned(), "id,at,item\n".to_owned());
@@ -89,14 +83,12 @@ fn shop(shards: &str) -> Result<Server> {
         ("members", members, "--kind=attributes"),
         ("orders", orders, "--time=at"),
     ] {
-        let file = write(&server, &format!("{table}.csv"), &text)?;
+        let file = server.file(&format!("{table}.csv"), &text)?;
         server
             .client()
             .ask(&["load", &file, "--table", table, "--id=id", "--create", flag])?;
     }
-    server
-        .client()
-        .ask(&["apply", "-f", &write(&server, "tags.yaml", TAGS)?])?;
+    server.apply(TAGS)?;
     server.client().ask(&["tag", "run"])?;
     Ok(server)
 }
@@ -157,7 +149,7 @@ fn check_affinity(client: &Client, source: &[&str]) -> Result<()> {
 
 fn check_recommendations(client: &Client) -> Result<Value> {
     let sql = "SELECT best, pitch, drinks, three FROM people ORDER BY n";
-    let rows = client.ask(&["sql", sql])?["rows"].take();
+    let rows = client.rows(sql)?;
     for (n, best, pitch) in [
         (1_usize, "Ann's cake", "Ann's cake with tea"),
         (4, "milk", "milk with coffee"),
@@ -196,7 +188,7 @@ fn check_limits(server: &Server) -> Result<()> {
         0
     );
     let numeric = "tag: x\nrecommend: {table: orders, column: item, tags: [n]}";
-    let numeric = write(server, "numeric.yaml", numeric)?;
+    let numeric = server.file("numeric.yaml", numeric)?;
     let forged = "SELECT recommend('{}', '{\"top\":1}', bought) FROM people";
     for (command, problem) in [
         (&["affinity", "--tag=pet"][..], "kind set"),
@@ -209,8 +201,7 @@ fn check_limits(server: &Server) -> Result<()> {
         (&["tag", "delete", "pet"], "tag best"),
         (&["sql", forged], "recommendation_model"),
     ] {
-        let message = client.refused(command)?.message;
-        assert!(message.contains(problem), "{command:?}: {message}");
+        client.fails_with(command, problem)?;
     }
     Ok(())
 }

@@ -303,9 +303,7 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
 #[test]
 fn the_demo_is_never_mixed_with_other_data() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "1"])?;
-    let file = server.folder().join("a.csv");
-    fs::write(&file, "id,n\na,1\n")?;
-    let file = file.to_string_lossy();
+    let file = server.file("a.csv", "id,n\na,1\n")?;
     let load = ["load", &file, "--table", "t", "--id", "id", "--create"];
     server.client().ask(&load)?;
     assert_eq!(server.client().refused(&["demo", "load"])?.kind, "conflict");

@@ -1,14 +1,10 @@
 //! What two files held, how the second differs, and that no identifier is ever part of it.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::{fs, process::Command};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Server, binary};
+use tagma_tests::harness::{Server, binary, files_below};
 
 const DOCUMENTS: &str = "identifier: phone
 normalize: phone
@@ -41,15 +37,14 @@ const SECRETS: [&str; 3] = ["1380000", "member-key", "x7y"];
 #[test]
 fn a_second_file_that_differs_is_flagged_and_no_identifier_is_kept() -> Result<()> {
     let mut server = Server::start()?;
-    let path = write(&server, "documents.yaml", DOCUMENTS)?;
-    server.client().ask(&["apply", "-f", &path])?;
-    write(&server, "a.csv", &first())?;
+    server.apply(DOCUMENTS)?;
+    server.file("a.csv", &first())?;
     let (told, said) = load(&server, "a.csv")?;
     ensure!(
         told.get("drift").is_none() && !said.contains("differs"),
         "{told} {said}"
     );
-    write(&server, "b.csv", &second())?;
+    server.file("b.csv", &second())?;
     warned(&server)?;
 
     let shown = server.client().ask(&["table", "show", "orders"])?;
@@ -234,20 +229,6 @@ fn find(bytes: &[u8], part: &[u8]) -> bool {
     bytes.windows(part.len()).any(|window| window == part)
 }
 
-fn files_below(folder: &Path) -> Result<Vec<PathBuf>> {
-    let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder)? {
-            let path = entry?.path();
-            match path.is_dir() {
-                true => folders.push(path),
-                false => files.push(path),
-            }
-        }
-    }
-    Ok(files)
-}
-
 /// The answer about the one file, and what is said beside it.
 fn load(server: &Server, file: &str) -> Result<(Value, String)> {
     let arguments = ["load", file, "--table", "orders", "--output", "json"];
@@ -271,10 +252,4 @@ fn run(server: &Server, arguments: &[&str]) -> Result<(String, String)> {
     let (data, said) = (text(&output.stdout), text(&output.stderr));
     ensure!(output.status.success(), "{arguments:?}: {said}");
     Ok((data, said))
-}
-
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text).with_context(|| name.to_owned())?;
-    Ok(path.to_string_lossy().into_owned())
 }

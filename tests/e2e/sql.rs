@@ -1,7 +1,5 @@
 //! `tagma sql`, and tags whose SQL takes everybody.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Client, Server};
@@ -24,10 +22,6 @@ sql: |
   WHERE among_best AND total > (SELECT avg(total) FROM people WHERE among_best)
 ";
 
-fn sql(client: &Client, text: &str) -> Result<Value> {
-    Ok(client.ask(&["sql", text])?["rows"].clone())
-}
-
 #[test]
 fn questions_over_everybody() -> Result<()> {
     let server = Server::start_with(&["--shards", "3"])?;
@@ -38,10 +32,7 @@ fn questions_over_everybody() -> Result<()> {
     let found = client.ask(&["sql", "SELECT count(*) AS n FROM people"])?;
     ensure!(found["rows"] == json!([{"n": people}]), "{found}");
     ensure!(found["count"] == 1 && found["cut"] == false, "{found}");
-    let orders = sql(
-        client,
-        "SELECT count(*) AS n, count(DISTINCT oneid) AS p FROM orders",
-    )?;
+    let orders = client.rows("SELECT count(*) AS n, count(DISTINCT oneid) AS p FROM orders")?;
     ensure!(
         orders == json!([{"n": ORDERS_ARE_LOADED, "p": people}]),
         "{orders}"
@@ -51,7 +42,7 @@ fn questions_over_everybody() -> Result<()> {
     let cities: Vec<Value> = cities
         .map(|(city, n)| json!({"city": city, "n": n}))
         .collect();
-    ensure!(sql(client, text)? == json!(cities));
+    ensure!(client.rows(text)? == json!(cities));
     let cut = client.ask(&["sql", "SELECT oneid FROM orders", "--limit", "7"])?;
     ensure!(cut["count"] == 7 && cut["cut"] == true, "{cut}");
     // The same index has the same answer, to the last byte.
@@ -64,9 +55,8 @@ fn questions_over_everybody() -> Result<()> {
 
 /// Tags that read each other's new values, over everybody and not, in one run.
 fn ranks(client: &Client, server: &Server, people: u64) -> Result<()> {
-    let file = server.folder().join("ranks.yaml");
-    fs::write(&file, RANKS)?;
-    client.ask(&["apply", "-f", &file.to_string_lossy()])?;
+    let file = server.file("ranks.yaml", RANKS)?;
+    client.ask(&["apply", "-f", &file])?;
     client.ask(&["tag", "run"])?;
     for tenth in 1..=10 {
         let size = people / 10 + u64::from(tenth <= people % 10);
@@ -76,12 +66,12 @@ fn ranks(client: &Client, server: &Server, people: u64) -> Result<()> {
     ensure!(client.count("among_best")? == people.div_ceil(10));
     let bounds = "SELECT min(total) FILTER (WHERE tenth = 1) AS low, \
                   max(total) FILTER (WHERE tenth = 2) AS high FROM people";
-    let bounds = sql(client, bounds)?;
+    let bounds = client.rows(bounds)?;
     let bound = |name: &str| bounds[0][name].as_f64().context("no bound");
     ensure!(bound("low")? >= bound("high")?, "{bounds}");
     let above = "SELECT count(*) AS n FROM people WHERE tenth = 1 \
                  AND total > (SELECT avg(total) FROM people WHERE tenth = 1)";
-    let above = sql(client, above)?;
+    let above = client.rows(above)?;
     let found = client.count("best_spend IS NOT NULL")?;
     ensure!(
         above == json!([{"n": found}]) && found > 0,
@@ -111,7 +101,7 @@ fn one_shard_and_sixty_four_answer_alike() -> Result<()> {
          AND a.total < b.total GROUP BY a.city ORDER BY a.city",
         "SELECT frequency, count(*) AS people FROM people GROUP BY frequency ORDER BY frequency",
     ] {
-        let (one, many) = (sql(one.client(), text)?, sql(many.client(), text)?);
+        let (one, many) = (one.client().rows(text)?, many.client().rows(text)?);
         ensure!(one == many, "{text}: {one} at one shard, {many} at 64");
         ensure!(
             one.as_array().is_some_and(|rows| !rows.is_empty()),

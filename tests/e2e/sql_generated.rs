@@ -3,7 +3,6 @@
 //! `TAGMA_SQL_SEEDS=7,100..200` chooses the queries. A seed always gives the same query.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use anyhow::{Context, Result};
 use arrow::ipc::reader::StreamReader;
@@ -36,18 +35,15 @@ fn seeds() -> Result<Vec<usize>> {
 
 fn load(server: &Server, peer: &mut Peer) -> Result<()> {
     let client = server.client();
-    let path = |name: &str| server.folder().join(name).display().to_string();
     let files = peer.call(&json!({"files": true}))?;
     for (table, rows) in files.as_object().context("tables")? {
         let definitions = format!(
             "{{identifier: id, normalize: trim}}\n---\n{{table: {table}, kind: events, \
              identifiers: {{id: id}}, columns: {{a: int, b: int, s: text}}}}"
         );
-        fs::write(path("table.yaml"), definitions)?;
-        client.ask(&["apply", "-f", &path("table.yaml")])?;
-        let file = path(&format!("{table}.csv"));
-        fs::write(&file, rows.as_str().context("CSV")?)?;
-        client.ask(&["load", &file, "--table", table])?;
+        server.apply(&definitions)?;
+        let csv = rows.as_str().context("CSV")?;
+        server.load(table, &format!("{table}.csv"), csv)?;
     }
     let members = client.ask(&["sql", "SELECT oneid FROM members ORDER BY a"])?;
     let members = members["rows"].as_array().context("rows")?;

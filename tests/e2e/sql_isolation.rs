@@ -1,8 +1,6 @@
 //! Ad hoc SQL fails no production work, and an admin can cancel it on any coordinator. Timings are
 //! measured by `cargo xtask bench production`.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, future::ready, stream::BoxStream};
 use serde_json::{Value, json};
@@ -10,7 +8,7 @@ use tagma_proto::{
     channel::connect,
     pb::sql::v1::{QueryRequest, QueryResponse, sql_service_client::SqlServiceClient},
 };
-use tagma_tests::harness::{Client, Cluster, Server, wait_until};
+use tagma_tests::harness::{Client, Cluster, Server, wait_for_value, wait_until};
 use tonic::{Code, Status};
 
 use crate::shop::{define, load};
@@ -94,9 +92,7 @@ async fn unread_cursors_and_runaway_queries_fail_no_tag_run_or_lookup() -> Resul
     let server = Server::start_with(&["--sql-memory", "96MiB", "--sql-at-once", "64"])?;
     let client = server.client();
     define(client, server.folder())?;
-    let path = server.folder().join("isolation.yaml");
-    fs::write(&path, TAGS)?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(TAGS)?;
     client.until_done(&["tag", "run"])?;
 
     let runaways = [start(client, RUNAWAY).await?, start(client, RUNAWAY).await?];
@@ -126,9 +122,8 @@ async fn unread_cursors_and_runaway_queries_fail_no_tag_run_or_lookup() -> Resul
     for query in &listed {
         client.ask(&cancellation(query))?;
     }
-    wait_until("SQL has stopped, although no client has left", || {
-        let running = server.metric("tagma_sql_queries_running")?;
-        Ok((running == 0.0).then_some(()).ok_or(running.to_string()))
+    wait_for_value("SQL has stopped, although no client has left", 0.0, || {
+        server.metric("tagma_sql_queries_running")
     })?;
     for rows in runaways.into_iter().chain(cursors) {
         check_canceled(rows).await?;

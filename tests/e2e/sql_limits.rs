@@ -1,8 +1,6 @@
 //! What SQL may not do to a server: what asks too much is refused or stopped, says so, and leaves
 //! nothing behind. How soon it is stopped is measured by `cargo xtask bench sql-limits`.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use tagma_tests::harness::{Server, wait_until};
 
@@ -62,11 +60,7 @@ fn with_little() -> Result<Server> {
         long("x"),
         long("y")
     );
-    let path = server.folder().join("endless.yaml");
-    fs::write(&path, tags)?;
-    server
-        .client()
-        .ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(&tags)?;
     server.process().stop()?;
     server.set_flags(&["--sql-time", "2s", "--sql-memory", "64MiB"]);
     server.restart()?;

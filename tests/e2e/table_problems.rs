@@ -46,9 +46,7 @@ fn load_one_per_customer(
 }
 
 fn load_text(server: &Server, first: u32, text: &str, flags: &[&str]) -> Result<Value> {
-    let path = server.folder().join(format!("from{first}.csv"));
-    std::fs::write(&path, text)?;
-    let path = path.display().to_string();
+    let path = server.file(&format!("from{first}.csv"), text)?;
     let mut arguments = vec!["load", &path, "--table=sales", "--id=customer"];
     arguments.extend_from_slice(flags);
     server.client().ask(&arguments)

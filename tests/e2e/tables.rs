@@ -1,7 +1,5 @@
 //! Deleting tables, and tables that add columns.
 
-use std::fs;
-
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tagma_proto::pb::ingest::v1::{
@@ -41,10 +39,6 @@ fn rejected(server: &Server, command: &str) -> Result<String> {
     Ok(server.client().refused(&words)?.message)
 }
 
-fn write(server: &Server, name: &str, text: &str) -> Result<()> {
-    Ok(fs::write(server.folder().join(name), text)?)
-}
-
 /// The number of people who have a row that matches `FROM …`.
 fn people(server: &Server, from: &str) -> Result<u64> {
     let expr = format!("EXISTS (SELECT 1 FROM {from})");
@@ -53,15 +47,15 @@ fn people(server: &Server, from: &str) -> Result<u64> {
 
 /// Three members, and orders whose shared card joins two of them and adds a fourth person.
 fn load_shop(server: &Server) -> Result<()> {
-    write(server, "member.yaml", "{identifier: member, unique: false}")?;
+    server.file("member.yaml", "{identifier: member, unique: false}")?;
     run(server, "apply -f @member.yaml")?;
-    write(server, "members.csv", "member\na\nb\nc\n")?;
+    server.file("members.csv", "member\na\nb\nc\n")?;
     run(
         server,
         "load @members.csv --table members --id member --create",
     )?;
     let orders = "member,card,amount\na,shop,1\nb,shop,2\nd,own,3\n,,4\n";
-    write(server, "orders.csv", orders)?;
+    server.file("orders.csv", orders)?;
     let load = "load @orders.csv --table orders --id card --id member --create";
     run(server, load).map(drop)
 }
@@ -73,7 +67,7 @@ fn a_wrong_first_load_is_replaced_after_its_table_is_deleted() -> Result<()> {
     assert_eq!(server.client().count("TRUE")?, 3);
     let readers = "tag: spent\nkind: int\nsql: SELECT oneid, sum(amount) AS value FROM orders \
                    GROUP BY oneid\n---\nsegment: buyers\nexpr: EXISTS (SELECT 1 FROM orders)\n";
-    write(&server, "readers.yaml", readers)?;
+    server.file("readers.yaml", readers)?;
     run(&server, "apply -f @readers.yaml")?;
     let in_use = rejected(&server, "table delete orders")?;
     assert!(in_use.contains("tag spent"), "{in_use}");
@@ -161,7 +155,7 @@ fn streamed_rows_are_deleted_with_their_table() -> Result<()> {
     let server = Server::start_with(&FLUSHING)?;
     let visits = "identifier: crm\nnormalize: none\npriority: 1\n---\ntable: visits\nkind: events\n\
                   identifiers: {crm: who}\ncolumns: {page: text}\n";
-    write(&server, "visits.yaml", visits)?;
+    server.file("visits.yaml", visits)?;
     run(&server, "apply -f @visits.yaml")?;
     let runtime = tokio::runtime::Runtime::new()?;
     let endpoint = server.client().endpoint();
@@ -190,8 +184,8 @@ fn streamed_rows_are_deleted_with_their_table() -> Result<()> {
 #[test]
 fn an_added_column_changes_no_tag_and_loads_no_file_twice() -> Result<()> {
     let server = Server::start()?;
-    write(&server, "e.csv", "who,amount\na,9\n")?;
-    write(&server, "p.csv", "who,page,extra\na,home,\n")?;
+    server.file("e.csv", "who,amount\na,9\n")?;
+    server.file("p.csv", "who,page,extra\na,home,\n")?;
     run(&server, "load @e.csv --table e --id who --create")?;
     run(
         &server,
@@ -199,17 +193,17 @@ fn an_added_column_changes_no_tag_and_loads_no_file_twice() -> Result<()> {
     )?;
     let tag = "tag: n\nkind: int\nsql: SELECT oneid, count(*) AS value FROM e WHERE EXISTS \
                (SELECT 1 FROM p WHERE p.oneid = e.oneid AND amount > 5) GROUP BY oneid\n";
-    write(&server, "tag.yaml", tag)?;
+    server.file("tag.yaml", tag)?;
     run(&server, "apply -f @tag.yaml")?;
-    write(&server, "amount.csv", "who,amount\nb,1\n")?;
+    server.file("amount.csv", "who,amount\nb,1\n")?;
     let message = rejected(&server, "load @amount.csv --table p")?;
     assert!(message.contains("`amount` in tag `n`"), "{message}");
 
-    write(&server, "extra.csv", "who,extra\nb,1\n")?;
+    server.file("extra.csv", "who,extra\nb,1\n")?;
     run(&server, "load @extra.csv --table p")?;
     let fixed = "table: p\nkind: events\nidentifiers: {who: who}\n\
                  columns: {page: text, extra: int}\n";
-    write(&server, "p.yaml", fixed)?;
+    server.file("p.yaml", fixed)?;
     run(&server, "apply -f @p.yaml")?;
     let again = run(&server, "load @p.csv --table p")?;
     assert_eq!(again["loads"][0]["already_loaded"], true, "{again}");
@@ -221,14 +215,14 @@ fn added_columns_keep_their_headers_and_survive_the_original_document() -> Resul
     let server = Server::start()?;
     let events = "identifier: crm\nnormalize: none\npriority: 1\n---\ntable: events\nkind: events\n\
                   identifiers: {crm: who}\ncolumns: {page: text}\nadd_columns: true\n";
-    write(&server, "events.yaml", events)?;
+    server.file("events.yaml", events)?;
     run(&server, "apply -f @events.yaml")?;
-    write(&server, "a.csv", "who,page\na,home\n")?;
-    write(&server, "b.csv", "who,page,Item Count\nb,cart,2\n")?;
+    server.file("a.csv", "who,page\na,home\n")?;
+    server.file("b.csv", "who,page,Item Count\nb,cart,2\n")?;
     run(&server, "load @a.csv --table events")?;
     run(&server, "load @b.csv --table events")?;
     let segment = "---\nsegment: carts\nexpr: EXISTS (SELECT 1 FROM events WHERE item_count = 2)\n";
-    write(&server, "events.yaml", &format!("{events}{segment}"))?;
+    server.file("events.yaml", &format!("{events}{segment}"))?;
     run(&server, "apply -f @events.yaml")?;
     assert_eq!(server.client().count("segment('carts')")?, 1);
     assert_eq!(people(&server, "events WHERE item_count IS NULL")?, 1);

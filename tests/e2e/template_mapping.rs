@@ -88,8 +88,7 @@ fn members_and_receipts_give_each_template_layers_audiences_and_a_dashboard() ->
         assert_eq!(dashboards["dashboards"][0]["name"], "business_dashboard");
         let campaigns = names(&answer, "campaign", "new");
         assert_eq!(campaigns.len(), LAYERS.len());
-        let refused = client.refused(&["campaign", "start", "wake_dormant"])?;
-        assert!(refused.message.contains("`task_owner`"), "{refused:?}");
+        client.fails_with(&["campaign", "start", "wake_dormant"], "`task_owner`")?;
         client.ask(&["tag", "set", "task_owner", "ann", "--person", "客户编号:K0"])?;
         for campaign in campaigns {
             let shown = client.ask(&["campaign", "show", campaign])?;
@@ -169,8 +168,7 @@ fn choices_steer_the_purchase_and_other_tables_fit_beside_it() -> Result<()> {
         ("--map=purchase.amonut=margin", "reads no table"),
     ] {
         let wrong = ["init", "--template=retail", "--map=purchase=till", choice];
-        let wrong = client.refused(&wrong)?;
-        assert!(wrong.message.contains(expected), "{}", wrong.message);
+        client.fails_with(&wrong, expected)?;
     }
     let csv = format!(
         "id,at,status\nann,{0},completed\nann,{0},cancelled\n",

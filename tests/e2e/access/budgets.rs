@@ -2,10 +2,10 @@
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{wait_for_ok, wait_until, words};
 
 use super::{
-    ownership::{apply, ask, denied, partner_file, user, words},
+    ownership::{ask, denied, partner_file, user},
     store::{Customer, PEOPLE, Session, Store},
 };
 use crate::documents::editor::Editor;
@@ -79,7 +79,7 @@ fn people_count_once(store: &Store, ann: &Session) -> Result<()> {
 
 async fn no_call_shows_another_person(store: &Store, ann: &Session) -> Result<()> {
     let (admin, other) = (&store.admin, phone(500)?);
-    apply(store, DOCUMENTS)?;
+    store.apply(DOCUMENTS)?;
     ask(admin, "campaign start calls")?;
     ask(
         admin,
@@ -200,9 +200,7 @@ async fn a_caller_without_export_sees_a_limited_number_of_people_a_day() -> Resu
     partner_results_are_limited(&store, &ann)?;
 
     store.server.relaunch(None)?;
-    wait_until("the server responds", || {
-        Ok(ask(&ann, "count TRUE").map_err(|error| error.to_string()))
-    })?;
+    wait_for_ok("the server responds", || ask(&ann, "count TRUE"))?;
     ask(&ann, &members(&store, "spent<10")?)?;
     denied(&ann, &members(&store, "spent<11")?, SPENT)?;
     denied(&ann, "partner show gym", "5 partner results")

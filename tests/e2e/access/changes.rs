@@ -60,8 +60,7 @@ fn labels_outlast_definitions(store: &Store, engineer: &Session) -> Result<()> {
                  sql: SELECT oneid, sum(amount) AS value FROM orders GROUP BY oneid\n";
     let harmless =
         "tag: illness_by_tag\nkind: bool\nsql: SELECT oneid, true AS value FROM people\n";
-    let file = store.file("change.yaml", &format!("{spent}---\n{harmless}"))?;
-    store.admin.ask(&["apply", "-f", &file])?;
+    store.apply(&format!("{spent}---\n{harmless}"))?;
     engineer.fails("invalid", &count)?;
     engineer.fails("invalid", &["count", "segment('spenders')"])?;
     engineer.fails("invalid", &["count", "illness_by_tag"])?;

@@ -11,12 +11,11 @@ use tagma_proto::{
         segment::v1::{MembersRequest, segment_service_client::SegmentServiceClient},
     },
 };
-use tagma_tests::harness::wait_until;
-use tonic::Request;
+use tagma_tests::harness::{wait_until, words};
 
 use super::{
     budgets::zone_at_noon,
-    ownership::{apply, ask, denied, user, words},
+    ownership::{ask, denied, user},
     store::{Session, Store},
 };
 
@@ -86,9 +85,8 @@ fn open() -> Result<Store> {
         )?;
     }
     rows.push_str("1042,,15000,,south,,\n");
-    apply(&store, DEFINITIONS)?;
-    let file = store.file("members.csv", &rows)?;
-    store.admin.ask(&["load", &file, "--table", "members"])?;
+    store.apply(DEFINITIONS)?;
+    store.load("members", "members.csv", &rows)?;
     ask(&store.admin, "tag run")?;
     Ok(store)
 }
@@ -145,9 +143,7 @@ fn searches_find_exactly_the_matches(admin: &Session) -> Result<()> {
 
 async fn names(session: &Session, oneids: &[i64]) -> Result<Vec<(i64, String)>> {
     let oneids = oneids.to_vec();
-    let mut request = Request::new(GetNamesRequest { oneids, at: None });
-    let bearer = format!("Bearer {}", session.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
+    let request = session.request(GetNamesRequest { oneids, at: None })?;
     let mut client = ProfileServiceClient::new(connect(&session.endpoint)?);
     let names = client.get_names(request).await?.into_inner().names;
     Ok(names.into_iter().map(|one| (one.oneid, one.name)).collect())
@@ -155,15 +151,13 @@ async fn names(session: &Session, oneids: &[i64]) -> Result<Vec<(i64, String)>> 
 
 /// How many of the first three people a page with their phone numbers has.
 async fn displayed(session: &Session) -> Result<u64> {
-    let mut request = Request::new(MembersRequest {
+    let request = session.request(MembersRequest {
         expression: Some("n < 3".to_owned().into()),
         identifiers: vec!["phone".to_owned()],
         limit: 100,
         for_display: true,
         ..MembersRequest::default()
-    });
-    let bearer = format!("Bearer {}", session.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
+    })?;
     let mut client = SegmentServiceClient::new(connect(&session.endpoint)?);
     let mut pages = client.members(request).await?.into_inner();
     Ok(pages.message().await?.context("no page")?.count)
@@ -222,7 +216,7 @@ fn states(session: &Session) -> Result<Vec<String>> {
 async fn only_the_assignee_reveals_a_number(store: &Store, bo: &Session) -> Result<()> {
     let (admin, amy) = (&store.admin, user(store, "amy", "--role staff").await?);
     let ann = user(store, "ann", "--role marketer").await?;
-    apply(store, CAMPAIGN)?;
+    store.apply(CAMPAIGN)?;
     ask(&ann, "campaign start calls")?;
     let tasks = wait_until("the tasks exist", || {
         let listed = ask(admin, "task list")?;

@@ -16,26 +16,20 @@ const RANKS: [&str; 2] = ["sql", "SELECT rank FROM members"];
 #[test]
 fn a_restricted_copy_hides_its_column_and_a_denied_export_withholds_sql() -> Result<()> {
     let store = Store::empty(&[])?;
-    let apply = |text: &str| {
-        store
-            .admin
-            .ask(&["apply", "-f", &store.file("d.yaml", text)?])
-    };
-    apply(TABLE)?;
-    let rows = store.file("m.csv", "id,city,rank\nann,Rome,1\n")?;
-    store.admin.ask(&["load", &rows, "--table", "members"])?;
+    store.apply(TABLE)?;
+    store.load("members", "m.csv", "id,city,rank\nann,Rome,1\n")?;
     let engineer = store.session(&["--role", "engineer"])?;
     engineer.ask(&RANKS)?;
 
-    apply(TAG)?;
+    store.apply(TAG)?;
     // The table's document does not lower the column again.
-    apply(TABLE)?;
+    store.apply(TABLE)?;
     engineer.fails("invalid", &RANKS)?;
     engineer.ask(&["sql", "SELECT city FROM members"])?;
     let deletion = store.file("gone.csv", "id,_deleted\nann,true\n")?;
     let delete = ["load", &deletion, "--table", "members"];
     engineer.fails("permission_denied", &delete)?;
-    apply(&TAG.replace("restricted", "internal"))?;
+    store.apply(&TAG.replace("restricted", "internal"))?;
     engineer.ask(&RANKS)?;
 
     let limited = store.session(&["--role", "engineer", "--deny", "export"])?;

@@ -13,7 +13,7 @@ use tagma_proto::{
         },
     },
 };
-use tonic::{Code, Request};
+use tonic::Code;
 
 use super::store::{Session, Store};
 use crate::uploads::api::{Files, new_table, rejection, table};
@@ -57,20 +57,13 @@ ann,2026-03-10T10:00:00Z,B,food,done,60.00,10.00,usd
 ann,2026-03-20T10:00:00Z,E,toys,lost,5.00,0,USD
 ";
 
-fn signed<T>(session: &Session, message: T) -> Result<Request<T>> {
-    let mut request = Request::new(message);
-    let bearer = format!("Bearer {}", session.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
-    Ok(request)
-}
-
 async fn summaries(session: &Session, person: &str) -> Result<SummarizePersonResponse> {
     let request = SummarizePersonRequest {
         person: person.to_owned(),
         at: None,
     };
     let mut client = ProfileServiceClient::new(connect(&session.endpoint)?);
-    let response = client.summarize_person(signed(session, request)?).await?;
+    let response = client.summarize_person(session.request(request)?).await?;
     Ok(response.into_inner())
 }
 
@@ -98,7 +91,7 @@ async fn timeline(session: &Session, page_size: u32) -> Result<Vec<String>> {
     let mut entries = Vec::new();
     loop {
         let page = client
-            .timeline(signed(session, request.clone())?)
+            .timeline(session.request(request.clone())?)
             .await?
             .into_inner();
         entries.extend(page.entries.into_iter().map(describe));
@@ -159,7 +152,7 @@ async fn upload_as_marketer(store: &Store) -> Result<()> {
     let failure = files.ended(&id).await?.failure.context("no failure")?;
     assert!(failure.message.contains("only add rows"), "{failure:?}");
 
-    let mut request = signed(&marketer, ListLoadsRequest::default())?;
+    let mut request = marketer.request(ListLoadsRequest::default())?;
     request
         .metadata_mut()
         .insert("tagma-upload-job", "1".parse()?);
@@ -178,10 +171,10 @@ async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
     let admin = &store.admin;
     // An upload needs a class for each of its statuses.
     let classified = DEFINITIONS.replace("[unpaid]", "[unpaid, lost]");
-    admin.ask(&["apply", "-f", &store.file("shop.yaml", &classified)?])?;
-    admin.ask(&["load", &store.file("first.csv", FIRST)?, "--table", "lines"])?;
+    store.apply(&classified)?;
+    store.load("lines", "first.csv", FIRST)?;
     upload_as_marketer(&store).await?;
-    admin.ask(&["apply", "-f", &store.file("shop.yaml", DEFINITIONS)?])?;
+    store.apply(DEFINITIONS)?;
     admin.ask(&["count", "TRUE", "--linearizable"])?;
     let listed = admin.ask(&["table", "list"])?;
     assert_eq!(listed["tables"][0]["rows"], 9);
@@ -272,14 +265,14 @@ identifier: member
 async fn a_summary_has_holdings_one_last_visit_and_no_top_up_as_a_favourite() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("clinic.yaml", CLINIC)?])?;
+    store.apply(CLINIC)?;
     let till = "member,paid_on,product,category,paid
 ann,2026-01-10,储值卡充值,卡项,20000
 ann,2026-01-11,水光针,注射,900
 ";
     let sessions = "member,used_on,product\nann,2026-03-10,光子嫩肤\n";
     for (table, rows) in [("till", till), ("sessions", sessions)] {
-        admin.ask(&["load", &store.file("rows.csv", rows)?, "--table", table])?;
+        store.load(table, "rows.csv", rows)?;
     }
     admin.ask(&["tag", "run", "prepaid", "last_paid"])?;
     admin.ask(&["count", "TRUE", "--linearizable"])?;
@@ -411,7 +404,7 @@ m3,2026-02-01,,25,weighed,1
 m5,2026-03-01,1,900,weighed,1
 ";
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("shop.yaml", VARIED)?])?;
+    store.apply(VARIED)?;
     for (table, rows) in [
         ("products", products),
         ("lines", lines.as_str()),
@@ -542,7 +535,7 @@ async fn summaries_agree_with_the_sql_views() -> Result<()> {
         ..TimelineRequest::default()
     };
     let mut client = ProfileServiceClient::new(connect(&admin.endpoint)?);
-    let page = client.timeline(signed(admin, request)?).await?;
+    let page = client.timeline(admin.request(request)?).await?;
     assert!(page.into_inner().entries.is_empty());
     Ok(())
 }
@@ -571,7 +564,7 @@ async fn an_event_that_lists_thousands_of_skus_breaks_no_summary() -> Result<()>
         }
     }
     rows.push_str("ann,2026-01-10T10:00:00Z,other,unlisted,done,1,0,USD\n");
-    admin.ask(&["load", &store.file("rows.csv", &rows)?, "--table", "lines"])?;
+    store.load("lines", "rows.csv", &rows)?;
     admin.ask(&["count", "TRUE", "--linearizable"])?;
     let staff = store.session(&["--role", "staff", "--clearance", "sensitive"])?;
     assert_eq!(summary(&staff, "member:ann").await?.occurrences, 2);

@@ -58,8 +58,7 @@ async fn revision(editor: &Editor) -> Result<u64> {
 
 /// Exported YAML applies without a change, also for a caller who may not see its campaign.
 fn check_files(store: &Store) -> Result<()> {
-    let file = store.file("all.yaml", FILE)?;
-    store.admin.ask(&["apply", "-f", &file])?;
+    store.apply(FILE)?;
     let exported = store.admin.ask(&["dashboard", "export", "applied"])?;
     let yaml = exported["yaml"].as_str().context("no YAML")?;
     assert!(yaml.starts_with("view: revenue\n"), "{yaml}");

@@ -4,15 +4,12 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
+use tagma_tests::harness::words;
 
 use super::store::{Customer, PEOPLE, RAW_PHONE, Session, Store};
 
 /// Has a row in each table, and a rejected one.
 const PHONE: &str = "phone:13800130001";
-
-fn words(command: &str) -> Vec<&str> {
-    command.split(' ').collect()
-}
 
 fn privacy(session: &Session, command: &str) -> Result<Value> {
     session.ask(&words(&format!("privacy {command}")))
@@ -147,7 +144,7 @@ fn an_officer_exports_and_erases_people_and_gets_a_receipt() -> Result<()> {
     let admin = &store.admin;
     admin.ask(&["list", "create", "leavers", PHONE])?;
     let quoting = "segment: complainer\nexpr: rawid_copy = '13800130005'";
-    admin.ask(&["apply", "-f", &store.file("s.yaml", quoting)?])?;
+    store.apply(quoting)?;
     let officer = store.session(&["--role", "staff", "--permit", "privacy"])?;
     check_export(&store, &officer)?;
     check_rejected_requests(&store, &officer)?;
@@ -171,8 +168,8 @@ fn an_officer_exports_and_erases_people_and_gets_a_receipt() -> Result<()> {
     admin.fails("expired", &["count", "TRUE", "--at", &store.index])?;
 
     for (name, people) in [("suppressed", PEOPLE - 3), ("unblocked", PEOPLE - 2)] {
-        let dump = store.file("dump.csv", &format!("mobile,store\n13800130001,{name}\n"))?;
-        admin.ask(&["load", &dump, "--table", "members"])?;
+        let dump = format!("mobile,store\n13800130001,{name}\n");
+        store.load("members", "dump.csv", &dump)?;
         assert_eq!(population(&store)?, people, "{name}");
         let unblocked = officer.run(&["privacy", "unblock", PHONE])?.error;
         assert_eq!(unblocked.is_none(), name == "suppressed");

@@ -47,12 +47,6 @@ const READERS: &str = "
 
 const POLICY: &str = "{policy: ours, rules: [{name: review, levels: [business], approval: true}]}";
 
-fn apply(store: &Store, text: &str) -> Result<Value> {
-    store
-        .admin
-        .ask(&["apply", "-f", &store.file("e.yaml", text)?])
-}
-
 fn assert_rejected(store: &Store, kind: &str, text: &str, part: &str) -> Result<()> {
     let file = store.file("e.yaml", text)?;
     let error = store.admin.fails(kind, &["apply", "-f", &file])?;
@@ -86,14 +80,11 @@ fn check_deletions(store: &Store) -> Result<()> {
         let error = admin.fails("conflict", command)?;
         assert!(error.contains(reader), "{error}");
     }
-    apply(store, "{business_event: visit, sources: [{table: lines}]}")?;
-    apply(
-        store,
-        "{view: visitors, sql: SELECT count(*) FROM visit_occurrences}",
-    )?;
+    store.apply("{business_event: visit, sources: [{table: lines}]}")?;
+    store.apply("{view: visitors, sql: SELECT count(*) FROM visit_occurrences}")?;
     let error = admin.fails("conflict", &["event", "delete", "visit"])?;
     assert!(error.contains("view visitors"), "{error}");
-    apply(store, "{view: visitors, sql: SELECT count(*) FROM lines}")?;
+    store.apply("{view: visitors, sql: SELECT count(*) FROM lines}")?;
     admin.ask(&["event", "delete", "visit"])?;
     admin.fails("not_found", &["event", "delete", "visit"])?;
     Ok(())
@@ -103,7 +94,7 @@ fn check_deletions(store: &Store) -> Result<()> {
 fn a_change_of_an_event_is_checked_planned_and_governed() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    apply(&store, &[TABLES, EVENT, READERS].join("---\n"))?;
+    store.apply(&[TABLES, EVENT, READERS].join("---\n"))?;
     // The status `sent` gets its class only in the change below.
     let rows = store.file("l.csv", ROWS)?;
     admin.ask(&["load", &rows, "--table", "lines", "--no-duplicate-check"])?;
@@ -132,10 +123,10 @@ fn a_change_of_an_event_is_checked_planned_and_governed() -> Result<()> {
     assert_totals(&engineer.ask(&["plan", "-f", &file])?);
     let marketer = store.session(&["--role", "marketer"])?;
     marketer.fails("permission_denied", &["apply", "-f", &file])?;
-    apply(&store, &EVENT.replace("{shop:", "{drug: drug, shop:"))?;
+    store.apply(&EVENT.replace("{shop:", "{drug: drug, shop:"))?;
     engineer.fails("permission_denied", &["apply", "-f", &file])?;
 
-    apply(&store, POLICY)?;
+    store.apply(POLICY)?;
     // No tag reads an event that can be deleted, so a deletion needs no approval.
     check_deletions(&store)?;
     assert_rejected(&store, "permission_denied", &changed, "needs approval")?;

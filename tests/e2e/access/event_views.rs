@@ -175,7 +175,7 @@ fn sql_and_tags_follow_an_event_and_report_its_unclassified_statuses() -> Result
     let store = Store::empty(&[])?;
     let admin = &store.admin;
     let all = [TAGS, EVENT, TABLES].join("---");
-    admin.ask(&["apply", "-f", &store.file("all.yaml", &all)?])?;
+    store.apply(&all)?;
     load(
         &store,
         &[
@@ -207,8 +207,7 @@ fn sql_and_tags_follow_an_event_and_report_its_unclassified_statuses() -> Result
     let error = admin.fails("invalid", &["apply", "-f", &broken])?;
     assert!(error.contains("would break tag `secret`"), "{error}");
 
-    let classified = store.file("event.yaml", &EVENT.replace("[paid]", "[paid, picked]"))?;
-    admin.ask(&["apply", "-f", &classified])?;
+    store.apply(&EVENT.replace("[paid]", "[paid, picked]"))?;
     let bob = "spent = 941 AND orders = 3 AND big AND large_line AND place = 1 AND class = 'a'";
     wait_for_one(&store, &format!("{bob} AND frozen = 1"))?;
     let found = warnings(admin, &["count", "frozen = 1"])?;
@@ -225,7 +224,7 @@ fn sql_and_tags_follow_an_event_and_report_its_unclassified_statuses() -> Result
 fn notices_report_the_excluded_lines_of_every_source_after_each_load() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("all.yaml", TWO_SOURCES)?])?;
+    store.apply(TWO_SOURCES)?;
     let check = |table: &str, rows: &[&str], expected: &[&str]| -> Result<()> {
         let header = match table {
             "sales" => "who,id,revision,state,paid,at",
@@ -278,8 +277,7 @@ fn notices_report_the_excluded_lines_of_every_source_after_each_load() -> Result
 #[test]
 fn the_effect_of_a_load_has_totals_only_for_a_caller_who_may_count() -> Result<()> {
     let store = Store::empty(&[])?;
-    let definitions = store.file("all.yaml", TWO_SOURCES)?;
-    store.admin.ask(&["apply", "-f", &definitions])?;
+    store.apply(TWO_SOURCES)?;
     let loader = store.session(&["--role", "service", "--deny", "count"])?;
     let all = ["rows", "people", "sales", "orders", "merges", "rejected"];
     for (session, who, expected) in [(&store.admin, "ann", &all[..]), (&loader, "bob", &all[5..])] {

@@ -27,11 +27,7 @@ fn history_shows_only_what_the_caller_may_see() -> Result<()> {
     marketer.fails("invalid", &["count", "previous(illness) IS NULL"])?;
     let paths = |label| ["paths", "TRUE", "--table", "orders", "--label", label];
     marketer.fails("invalid", &paths("illness_drug"))?;
-    let saved = store.file(
-        "s.yaml",
-        "segment: was_ill\nexpr: previous(illness) = 'illness0'",
-    )?;
-    store.admin.ask(&["apply", "-f", &saved])?;
+    store.apply("segment: was_ill\nexpr: previous(illness) = 'illness0'")?;
     marketer.fails("invalid", &["count", "segment('was_ill')"])?;
 
     let scoped = store.session(&["--role", "marketer", "--scope", "store = 'north'"])?;

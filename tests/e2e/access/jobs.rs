@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{binary, has_crash_points, wait_until};
+use tagma_tests::harness::{binary, has_crash_points, wait_for_ok, wait_for_value, wait_until};
 
 use super::store::Store;
 
@@ -44,10 +44,7 @@ fn a_job_that_always_fails_is_visible_and_stops_no_other() -> Result<()> {
         .server
         .relaunch(Some("job.fails=return(row_expiry)"))?;
     let admin = &store.admin;
-    wait_until("the server responds", || {
-        let counted = admin.ask(&["count", "TRUE"]);
-        Ok(counted.map_err(|error| error.to_string()))
-    })?;
+    wait_for_ok("the server responds", || admin.ask(&["count", "TRUE"]))?;
     let job = wait_until("a job is failing", || {
         let status = admin.ask(&STATUS)?;
         Ok(failing_jobs(&status).pop().ok_or(status.to_string()))
@@ -59,17 +56,15 @@ fn a_job_that_always_fails_is_visible_and_stops_no_other() -> Result<()> {
     ensure!(job["last_error"]["message"] == "injected fault", "{job}");
 
     // Only the tag scheduler can give this tag its values.
-    admin.ask(&["apply", "-f", &store.file("all.yaml", DOCUMENTS)?])?;
-    let visits = store.file("visits.csv", "who,page\nc1,home\nc2,pay\n")?;
-    admin.ask(&["load", &visits, "--table", "visits"])?;
+    store.apply(DOCUMENTS)?;
+    store.load("visits", "visits.csv", "who,page\nc1,home\nc2,pay\n")?;
     wait_until("the live tag is published", || {
         let counted = admin.ask(&["count", "visit_count = 1"]);
         let is_published = counted.as_ref().is_ok_and(|one| one["count"] == 2);
         Ok(is_published.then_some(()).ok_or(format!("{counted:?}")))
     })?;
-    wait_until("the metrics show one failing job", || {
-        let failing = store.server.metric("tagma_job_failing")?;
-        Ok((failing == 1.0).then_some(()).ok_or(failing.to_string()))
+    wait_for_value("the metrics show one failing job", 1.0, || {
+        store.server.metric("tagma_job_failing")
     })?;
 
     let table = Command::new(binary()?)

@@ -36,7 +36,7 @@ fn deliver<'a>(audience: &'a str, channel: &'a str, flag: &'a str) -> [&'a str; 
 fn every_launch_reports_its_warnings_and_a_campaign_explains_itself() -> Result<()> {
     let store = Store::open(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("d.yaml", DOCUMENTS)?])?;
+    store.apply(DOCUMENTS)?;
     admin.ask(&["tag", "run"])?;
     let out = store.file("out", "")? + ".csv";
     let unknown = "no person has the value 'North'";
@@ -87,15 +87,14 @@ fn every_launch_reports_its_warnings_and_a_campaign_explains_itself() -> Result<
 fn a_daily_source_that_stops_is_reported_until_it_resumes() -> Result<()> {
     let store = Store::open(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("d.yaml", DOCUMENTS)?])?;
+    store.apply(DOCUMENTS)?;
     for (ages, is_late) in [(3..12, true), (0..3, false)] {
         let mut lines = vec!["mobile,illness_drug,at,amount".to_owned()];
         for age in ages {
             let day = chrono::Utc::now().date_naive() - chrono::Days::new(age);
             lines.push(format!("{},,{day},1", Customer(1).phone()));
         }
-        let file = store.file("recent.csv", &lines.join("\n"))?;
-        admin.ask(&["load", &file, "--table", "orders"])?;
+        store.load("orders", "recent.csv", &lines.join("\n"))?;
         let done = admin.ask(&deliver("spent < 10", "box", "--dry-run"))?;
         let warnings = done["warnings"].to_string();
         ensure!(warnings.contains("has no rows after") == is_late, "{done}");

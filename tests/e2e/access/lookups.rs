@@ -10,12 +10,12 @@ use tagma_proto::{
     channel::connect,
     pb::profile::v1::{LookupRequest, profile_service_client::ProfileServiceClient},
 };
-use tagma_tests::harness::free_address;
+use tagma_tests::harness::{free_address, words};
 use tonic::{Code, Request};
 
 use super::{
     budgets::zone_at_noon,
-    ownership::{apply, ask, denied, user, words},
+    ownership::{ask, denied, user},
     store::{Customer, RAW_PHONE, Session, Store},
 };
 
@@ -123,7 +123,7 @@ async fn large_batches_work_up_to_the_limits(admin: &Session) -> Result<()> {
 
 /// Repeated people and tags count, because each gets its own copy of a value.
 fn responses_are_bounded_in_bytes(store: &Store) -> Result<()> {
-    apply(store, "{tag: remark, kind: text, manual: true}")?;
+    store.apply("{tag: remark, kind: text, manual: true}")?;
     store.admin.ask(&[
         "tag",
         "set",
@@ -249,7 +249,7 @@ fn changes_are_visible_to_the_next_call(store: &Store) -> Result<()> {
     let order = format!("mobile,at,amount\n{},2026-01-03,5\n", Customer(6).phone());
     let file = store.file("order.csv", &order)?;
     admin.ask(&["load", &file, "--table", "orders"])?;
-    apply(store, "{segment: north, expr: store = 'east'}")?;
+    store.apply("{segment: north, expr: store = 'east'}")?;
     let after = lookup(admin, 6, &format!("{flags} --linearizable"))?;
     assert_eq!(after["tags"]["order_count"], "2");
     assert_eq!(after["segments"]["north"], false);
@@ -284,7 +284,7 @@ async fn lookups_are_exact_current_and_within_the_grant() -> Result<()> {
         url: format!("http://{address}"),
         client: crate::http_client::builder().no_proxy().build()?,
     };
-    apply(&store, DOCUMENTS)?;
+    store.apply(DOCUMENTS)?;
     ask(&store.admin, "tag run")?;
     ask(&store.admin, "count TRUE --linearizable")?;
     each_person_has_a_result(&store.admin)?;

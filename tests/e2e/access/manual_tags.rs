@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, ensure};
 use tagma_core::time::print_timestamp;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{wait_for_value, wait_until, words};
 
 use super::store::{Session, Store};
 
@@ -31,19 +31,14 @@ columns: {store: text}
 {tag: recall, kind: date, manual: true}
 ";
 
-fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
-}
-
 fn count(session: &Session, expr: &str) -> Result<u64> {
     let found = session.ask(&["count", expr])?;
     found["count"].as_u64().context("no count")
 }
 
 fn wait_for_count(session: &Session, expr: &str, expected: u64) -> Result<()> {
-    wait_until(&format!("{expr} has {expected} people"), || {
-        let found = count(session, expr)?;
-        Ok((found == expected).then_some(()).ok_or(found.to_string()))
+    wait_for_value(&format!("{expr} has {expected} people"), expected, || {
+        count(session, expr)
     })
 }
 
@@ -51,9 +46,9 @@ fn wait_for_count(session: &Session, expr: &str, expected: u64) -> Result<()> {
 fn manual_values_have_authors_expire_and_follow_merges() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("a.yaml", DOCUMENTS)?])?;
-    let rows = store.file("m.csv", "card,store\na,north\nb,north\nc,south\nd,south\n")?;
-    admin.ask(&["load", &rows, "--table", "members"])?;
+    store.apply(DOCUMENTS)?;
+    let members = "card,store\na,north\nb,north\nc,south\nd,south\n";
+    store.load("members", "m.csv", members)?;
     for (tag, is_overdue) in [("store", true), ("vip", false)] {
         let health = admin.ask(&["tag", "health", tag])?.to_string();
         assert_eq!(health.contains("never_run"), is_overdue, "{health}");
@@ -191,18 +186,14 @@ fn a_journey_cannot_copy_restricted_data_into_an_ordinary_tag() -> Result<()> {
     let store = Store::open(&[])?;
     let tags = "{tag: called, kind: bool, manual: true}\n---\n\
                 {tag: due, sensitivity: restricted, last: {table: orders, value: date}}";
-    store
-        .admin
-        .ask(&["apply", "-f", &store.file("t.yaml", tags)?])?;
+    store.apply(tags)?;
     for keys in [
         "start: {enters: illness_by_display_name}, steps: [",
         "audience: 'TRUE', start: {once: true}, steps: [{wait_until: {tag: due}},",
         "start: {event: {table: orders, where: illness_drug = 'a'}}, steps: [",
     ] {
         let text = format!("{{campaign: c, {keys} {{set_tag: {{tag: called, value: true}}}}]}}");
-        store
-            .admin
-            .ask(&["apply", "-f", &store.file("c.yaml", &text)?])?;
+        store.apply(&text)?;
         let error = store.admin.fails("invalid", &words("campaign start c"))?;
         ensure!(error.contains("use a restricted tag"), "{error}");
     }

@@ -24,9 +24,8 @@ const TIER: &str = "{tag: tier, kind: category, rules: [{value: high, when: bala
 fn a_tier_over_a_sensitive_balance_is_marked_and_a_marketing_lead_maintains_it() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("shop.yaml", DEFINITIONS)?])?;
-    let first = store.file("first.csv", "card,balance\nann,5000\nbob,0\n")?;
-    admin.ask(&["load", &first, "--table", "members"])?;
+    store.apply(DEFINITIONS)?;
+    store.load("members", "first.csv", "card,balance\nann,5000\nbob,0\n")?;
 
     let apply = ["apply", "-f", &store.file("tier.yaml", TIER)?];
     let warning = "marketers and staff will not see them unless their clearance is raised: tier";

@@ -12,7 +12,8 @@ use tagma_proto::{
         delivery::v1::{SaveCampaignRequest, campaign_service_client::CampaignServiceClient},
     },
 };
-use tonic::{Code::PermissionDenied, Request};
+use tagma_tests::harness::words;
+use tonic::Code::PermissionDenied;
 
 use super::store::{Customer, Session, Store};
 use crate::documents::editor::{Editor, rejection};
@@ -25,10 +26,6 @@ const SHARED: &str = "outside your row scope";
 
 /// The rate of `slow` keeps a delivery to more than one person active.
 const CHANNEL: &str = "{channel: slow, kind: sandbox, rate: [{people: 1, per: 1d}]}";
-
-pub(super) fn words(command: &str) -> Vec<&str> {
-    command.split(' ').collect()
-}
 
 pub(super) fn ask(session: &Session, command: &str) -> Result<Value> {
     session.ask(&words(command))
@@ -73,24 +70,17 @@ pub(super) fn partner_file(store: &Store) -> Result<String> {
     store.file("gym.csv", &text)
 }
 
-pub(super) fn apply(store: &Store, documents: &str) -> Result<Value> {
-    let file = store.file("documents.yaml", documents)?;
-    store.admin.ask(&["apply", "-f", &file])
-}
-
 /// Saves a draft as the console does, and returns its revision.
 async fn save_campaign(by: &Session, name: &str, audience: &str, revision: u64) -> Result<u64> {
     let steps = json!([{"send": {"channel": "slow", "content": {"text": "Hi"}}}]);
     let start = json!({"at": "2099-01-01 00:00:00"});
     let json = json!({"campaign": name, "audience": audience, "start": start, "steps": steps});
     let json = json.to_string();
-    let mut request = Request::new(SaveCampaignRequest {
+    let request = by.request(SaveCampaignRequest {
         json,
         revision,
         dry_run: false,
-    });
-    let bearer = format!("Bearer {}", by.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
+    })?;
     let mut client = CampaignServiceClient::new(connect(&by.endpoint)?);
     let saved = client.save_campaign(request).await?.into_inner().campaign;
     Ok(saved.context("no campaign")?.revision)
@@ -202,10 +192,7 @@ async fn wider_readers_lock_their_inputs(store: &Store, ann: &Session, bo: &Sess
     is_locked()?;
     ask(admin, "campaign end wide")?;
 
-    apply(
-        store,
-        "{tag: reader, kind: bool, rules: [{when: segment('outer'), value: true}]}",
-    )?;
+    store.apply("{tag: reader, kind: bool, rules: [{when: segment('outer'), value: true}]}")?;
     assert_eq!(
         ask(ann, "tag show reader")?["tag"]["creator"],
         "system:admin-token"
@@ -231,10 +218,9 @@ async fn wider_readers_lock_their_inputs(store: &Store, ann: &Session, bo: &Sess
 fn names_in_use_cannot_be_taken_over(store: &Store, ann: &Session, sets: &str) -> Result<()> {
     let admin = &store.admin;
     let settings = format!("settings: {{location: '{sets}'}}");
-    apply(
-        store,
-        &format!("{{channel: out, kind: files, address: members.mobile, {settings}}}"),
-    )?;
+    store.apply(&format!(
+        "{{channel: out, kind: files, address: members.mobile, {settings}}}"
+    ))?;
     let sync = "deliver spent=0 --wait --channel out --set few";
     let id = ask(ann, sync)?["id"].clone();
     let again = format!("delivery sync --wait {}", id.as_str().context("no ID")?);
@@ -304,7 +290,7 @@ async fn a_scoped_caller_cannot_act_through_shared_objects() -> Result<()> {
     let sets = tempfile::tempdir()?;
     let sets = sets.path().to_string_lossy();
     let store = Store::open(&["--channel-file-roots", &sets])?;
-    apply(&store, CHANNEL)?;
+    store.apply(CHANNEL)?;
     let (ann, bo) = (
         user(&store, "ann", NORTH).await?,
         user(&store, "bo", NORTH).await?,

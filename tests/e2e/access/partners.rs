@@ -5,6 +5,7 @@ use std::fmt::Write;
 use anyhow::{Context, Result};
 use ring::digest::{SHA256, digest};
 use serde_json::json;
+use tagma_tests::harness::words;
 
 use super::store::{Customer, PEOPLE, Session, Store};
 
@@ -22,10 +23,6 @@ fn hashes(phones: &[String]) -> Result<String> {
         text.push('\n');
     }
     Ok(text)
-}
-
-fn words(command: &str) -> Vec<&str> {
-    command.split(' ').collect()
 }
 
 #[test]
@@ -96,8 +93,7 @@ fn a_marketer_analyzes_a_partner_audience_but_cannot_list_it() -> Result<()> {
 
 /// A manual tag does not inherit the label of its audience, so even an admin cannot copy this one.
 fn manual_tags(store: &Store, marketer: &Session) -> Result<()> {
-    let file = store.file("club.yaml", "{tag: club, manual: true}")?;
-    store.admin.ask(&["apply", "-f", &file])?;
+    store.apply("{tag: club, manual: true}")?;
     let set = words("tag set club gym --list gym");
     let rejection = store.admin.fails("invalid", &set)?;
     assert!(rejection.contains("without `reveal`"), "{rejection}");
@@ -150,9 +146,7 @@ fn lookalikes(store: &Store, marketer: &Session) -> Result<()> {
         .admin
         .ask(&words(&format!("{save} rich spent>900 --tags wealth")))?;
     let document = "{tag: score, lookalike: {source: spent > 900, tags: [wealth]}}";
-    store
-        .admin
-        .ask(&["apply", "-f", &store.file("score.yaml", document)?])?;
+    store.apply(document)?;
     for hidden in ["list('unmatched')", "list('rich')", "score > 0"] {
         store.admin.ask(&["count", hidden])?;
         assert!(

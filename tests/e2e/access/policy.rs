@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use serde_json::{Value, json};
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::wait_for_ok;
 use tonic::Code;
 
 use super::store::{Session, Store};
@@ -227,9 +227,7 @@ fn a_stale_plan_is_reviewed_again(team: &mut Team) -> Result<()> {
     assert_eq!(moves(&change), json!([5, 3, 0, 2]));
     team.store.server.process().kill()?;
     team.store.server.relaunch(None)?;
-    wait_until("the server answers", || {
-        Ok(team.vips().map_err(|error| error.to_string()))
-    })?;
+    wait_for_ok("the server answers", || team.vips())?;
     let approve = ["change", "approve", &id];
     let sibling = team.store.session(&["--role", "engineer"])?;
     for session in [&team.author, &team.store.admin, &sibling] {

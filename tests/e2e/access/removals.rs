@@ -25,9 +25,7 @@ columns: {card: text, id: int, note: text}
 #[test]
 fn rows_above_the_clearance_cannot_be_deleted_or_replaced() -> Result<()> {
     let store = Store::empty(&[])?;
-    store
-        .admin
-        .ask(&["apply", "-f", &store.file("t.yaml", TABLES)?])?;
+    store.apply(TABLES)?;
     let service = store.session(&["--role", "service"])?;
     let rows = store.file("rows.csv", "card,id,note\na,1,x\na,2,x\na,3,x\n")?;
     let deletion = store.file("deletion.csv", "card,id,_deleted\na,1,true\n")?;

@@ -30,12 +30,10 @@ fn stream(cards: ArrayRef, compression: Option<CompressionType>) -> Result<Vec<u
 #[test]
 fn an_estimate_and_a_write_reject_rows_before_decoding_them() -> Result<()> {
     let server = Server::start_with(&["--shards=1"])?;
-    let path = server.folder().join("members.yaml");
     let table = "identifier: card\n---\n\
                  {table: members, kind: attributes, identifiers: {card: card}, columns: {n: int}}";
-    std::fs::write(&path, table)?;
     let client = server.client();
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(table)?;
     let nulls = stream(Arc::new(NullArray::new(20_000_000)), None)?;
     let cards = Arc::new(StringArray::from(vec!["a"]));
     let compressed = stream(cards, Some(CompressionType::ZSTD))?;

@@ -8,7 +8,7 @@ use tagma_proto::{
     channel::connect,
     pb::segment::v1::{WatchRequest, WatchResponse, segment_service_client::SegmentServiceClient},
 };
-use tonic::{Code, Request, Status, Streaming};
+use tonic::{Code, Status, Streaming};
 
 use super::store::{Customer, PEOPLE, Session, Store};
 
@@ -228,11 +228,7 @@ fn check_side_channels(store: &Store) -> Result<()> {
     let earlier = ["count", recent, "--as-of", "2020-01-01T00:00:00Z"];
     assert_eq!(store.admin.ask(&earlier)?["count"], PEOPLE);
     assert_eq!(late.ask(&earlier)?["count"], 0);
-    let unpublished = store.file(
-        "vip.yaml",
-        "{tag: vip, source: members.age, refresh: manual}",
-    )?;
-    store.admin.ask(&["apply", "-f", &unpublished])?;
+    store.apply("{tag: vip, source: members.age, refresh: manual}")?;
     let others = store.session(&["--role", "marketer", "--scope", "NOT vip > 0"])?;
     assert!(
         others
@@ -243,12 +239,10 @@ fn check_side_channels(store: &Store) -> Result<()> {
 }
 
 async fn watch(session: &Session) -> Result<Streaming<WatchResponse>> {
-    let mut request = Request::new(WatchRequest {
+    let request = session.request(WatchRequest {
         segment: "spenders".to_owned(),
         since: None,
-    });
-    let bearer = format!("Bearer {}", session.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
+    })?;
     let mut client = SegmentServiceClient::new(connect(&session.endpoint)?);
     Ok(client.watch(request).await?.into_inner())
 }
@@ -322,8 +316,7 @@ identifier: member
     let file = store.file("all.yaml", DEFINITIONS)?;
     store.admin.ask(&["apply", "-f", &file])?;
     let load = |rows: &str| -> Result<Value> {
-        let file = store.file("members.csv", &format!("id,store\n{rows}"))?;
-        store.admin.ask(&["load", &file, "--table", "members"])
+        store.load("members", "members.csv", &format!("id,store\n{rows}"))
     };
     load("ann,north\nbo,north\n")?;
     let north = store.session(&["--role=marketer", "--scope=store = 'north'"])?;

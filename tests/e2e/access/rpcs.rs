@@ -145,9 +145,7 @@ async fn each_role_may_call_exactly_the_rpcs_of_its_permissions() -> Result<()> 
 async fn a_request_that_is_held_open_ends_when_its_token_is_revoked() -> Result<()> {
     let store = Store::empty(&[])?;
     let (session, id) = store.token(&["--role", "marketer"])?;
-    let mut request = tonic::Request::new(futures::stream::pending::<WriteListRequest>());
-    let bearer = format!("Bearer {}", session.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
+    let request = session.request(futures::stream::pending::<WriteListRequest>())?;
     let mut client = ListServiceClient::new(connect(&session.endpoint)?);
     let held = tokio::spawn(async move { client.write_list(request).await.map(drop) });
     store.admin.ask(&["token", "revoke", &id])?;

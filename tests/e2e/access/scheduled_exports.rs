@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 use serde_json::json;
+use tagma_tests::harness::words;
 
 use super::{
     ownership::user,
@@ -11,10 +12,6 @@ use crate::scheduled_exports::Snapshot;
 
 const RUN: [&str; 3] = ["export", "run", "lake"];
 const TAKE_OVER: [&str; 3] = ["export", "take-over", "lake"];
-
-fn words(text: &str) -> Vec<&str> {
-    text.split(' ').collect()
-}
 
 /// Creates the admin `ann`, and signs her in.
 fn create_ann(store: &Store) -> Result<Session> {

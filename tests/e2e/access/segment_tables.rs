@@ -35,7 +35,7 @@ fn select(session: &Session, sql: &str) -> Result<Value> {
 fn sql_reads_the_members_of_segments_that_the_caller_may_see() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("a.yaml", DOCUMENTS)?])?;
+    store.apply(DOCUMENTS)?;
     let mut rows = "id,shop,n,illness\n".to_owned();
     for n in 1..=20 {
         rows += &format!("m{n},{},{n},1\n", ["north", "south"][n % 2]);

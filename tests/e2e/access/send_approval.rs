@@ -115,7 +115,7 @@ fn a_send_is_approved(store: &Store, rita: &Session) -> Result<()> {
 
 fn a_campaign_and_its_edit_are_approved(store: &Store, rita: &Session) -> Result<()> {
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("spring.yaml", CAMPAIGN)?])?;
+    store.apply(CAMPAIGN)?;
     admin.ask(&["campaign", "start", "spring"])?;
     let approve = |cause: &str| -> Result<Value> {
         let pending = shown(rita, "campaign", "spring", "/approval/cause", json!(cause))?;
@@ -175,10 +175,10 @@ fn the_arms_open_their_people(store: &Store) -> Result<()> {
 fn large_sends_and_campaigns_need_a_second_user() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("all.yaml", DEFINITIONS)?])?;
+    store.apply(DEFINITIONS)?;
     let rows = (0..200).map(|n| format!("m{n},{}\n", if n % 3 == 0 { "" } else { "30" }));
-    let file = store.file("m.csv", &format!("id,age\n{}", String::from_iter(rows)))?;
-    admin.ask(&["load", &file, "--table", "members"])?;
+    let members = format!("id,age\n{}", String::from_iter(rows));
+    store.load("members", "m.csv", &members)?;
     admin.ask(&["tag", "run"])?;
     admin.ask(&["delivery", "policy", "--approve-above", "100"])?;
     let rita = reviewer(&store)?;

@@ -12,9 +12,9 @@ use tagma_proto::{
         slot_service_client::SlotServiceClient,
     },
 };
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{wait_for_value, wait_until};
 use tokio::runtime::Runtime;
-use tonic::{Code, Request, Status};
+use tonic::{Code, Status};
 
 use super::store::{Customer, Session, Store};
 
@@ -32,20 +32,13 @@ impl App {
         })
     }
 
-    fn request<T>(&self, message: T) -> Result<Request<T>> {
-        let mut request = Request::new(message);
-        let bearer = format!("Bearer {}", self.session.token).parse()?;
-        request.metadata_mut().insert("authorization", bearer);
-        Ok(request)
-    }
-
     /// The decisions for each of `people`.
     fn decide_all(&self, people: &[String], slots: &[&str]) -> Result<Vec<Vec<Decision>>> {
         let _entered = self.runtime.enter();
         let mut client = SlotServiceClient::new(connect(&self.session.endpoint)?);
         let mut all = Vec::new();
         for person in people {
-            let request = self.request(DecideRequest {
+            let request = self.session.request(DecideRequest {
                 person: person.clone(),
                 slots: slots.iter().map(|slot| (*slot).to_owned()).collect(),
             })?;
@@ -67,7 +60,7 @@ impl App {
             token: decision.token.clone(),
             kind: kind.to_owned(),
         }];
-        let request = self.request(RecordSlotEventsRequest { events })?;
+        let request = self.session.request(RecordSlotEventsRequest { events })?;
         let response = self.runtime.block_on(client.record_slot_events(request))?;
         Ok(response.into_inner().results.remove(0))
     }
@@ -75,11 +68,6 @@ impl App {
 
 fn phone(customer: u64) -> String {
     format!("phone:{}", Customer(customer).phone())
-}
-
-fn apply(store: &Store, documents: &str) -> Result<Value> {
-    let path = store.file("slots.yaml", documents)?;
-    store.admin.ask(&["apply", "-f", &path])
 }
 
 fn count(session: &Session, expr: &str) -> Result<Value> {
@@ -206,10 +194,7 @@ fn decisions_equal_an_independent_implementation_and_add_up_to_the_counts() -> R
     let mut random = StdRng::seed_from_u64(87);
     let slots = Vec::from_iter((0..9).map(|number| RandomSlot::new(number, &mut random)));
     let documents = Vec::from_iter(slots.iter().map(RandomSlot::document));
-    apply(
-        &store,
-        &format!("{BIG_ORDER}---\n{}", documents.join("\n---\n")),
-    )?;
+    store.apply(&format!("{BIG_ORDER}---\n{}", documents.join("\n---\n")))?;
     store.admin.ask(&["tag", "run"])?;
     let people = Vec::from_iter(Customer::all().map(|customer| phone(customer.0)));
     let refusing = [
@@ -295,9 +280,8 @@ const SHOWN: &str = "EXISTS (SELECT 1 FROM delivery_outcomes WHERE event = 'offe
 /// Waits until the outcomes table has exactly one person with this many impressions.
 fn expect_impressions(store: &Store, impressions: u32) -> Result<()> {
     let rows = "SELECT count(*) FROM delivery_outcomes WHERE event = 'offer_shown'";
-    wait_until("the impressions are in the table", || {
-        let people = count(&store.admin, &format!("({rows}) = {impressions}"))?;
-        Ok((people == 1).then_some(()).ok_or(people.to_string()))
+    wait_for_value("the impressions are in the table", 1, || {
+        count(&store.admin, &format!("({rows}) = {impressions}"))
     })
 }
 
@@ -305,7 +289,7 @@ fn expect_impressions(store: &Store, impressions: u32) -> Result<()> {
 fn impressions_and_purchases_change_the_offer() -> Result<()> {
     let store = Store::open(&[])?;
     let admin = &store.admin;
-    apply(&store, HOME)?;
+    store.apply(HOME)?;
     admin.ask(&["tag", "run"])?;
     let app = App::new(&store, &[])?;
     for unknown in ["", "phone:13900000000"] {
@@ -328,12 +312,7 @@ fn impressions_and_purchases_change_the_offer() -> Result<()> {
     assert_eq!(explained["offers"][1]["status"], "capped");
 
     let order = format!("mobile,at,amount\n{},2026-01-03,9\n", Customer(5).phone());
-    admin.ask(&[
-        "load",
-        &store.file("order.csv", &order)?,
-        "--table",
-        "orders",
-    ])?;
+    store.load("orders", "order.csv", &order)?;
     wait_until("the purchase changes the offer", || {
         let decision = app.decide(&person, "home")?;
         let has_changed = decision.content["text"] == "2 orders";
@@ -375,7 +354,7 @@ fn check_definitions(store: &Store) -> Result<()> {
         assert_eq!(names_offer, cause != "`sensitivity`", "{text}");
     }
     let before = admin.ask(&["slot", "show", "home", "--yaml"])?;
-    apply(store, before["yaml"].as_str().context("no YAML")?)?;
+    store.apply(before["yaml"].as_str().context("no YAML")?)?;
     assert_eq!(admin.ask(&["slot", "show", "home", "--yaml"])?, before);
     let sql = "SELECT oneid, count(*) AS value FROM orders WHERE amount > 0 GROUP BY oneid";
     let tag = format!("tag: order_count\nkind: int\nlive: true\nsql: {sql}\n");
@@ -392,7 +371,7 @@ fn check_sensitivity(store: &Store, app: &App) -> Result<()> {
     let rich =
         "slot: rich\nsensitivity: sensitive\noffers: [{name: a, audience: wealth IS NOT NULL}]";
     let stores = "slot: stores\noffers: [{name: a, content: {text: '{{ store }}'}}]";
-    apply(store, &format!("{rich}\n---\n{stores}"))?;
+    store.apply(&format!("{rich}\n---\n{stores}"))?;
     let error = app
         .decide(&phone(6), "rich")
         .expect_err("above the clearance");
@@ -410,10 +389,7 @@ fn check_sensitivity(store: &Store, app: &App) -> Result<()> {
         cleared.decide(&phone(6), "stores")?.content["text"],
         "north"
     );
-    apply(
-        store,
-        "{tag: store, kind: category, source: members.store, sensitivity: sensitive}",
-    )?;
+    store.apply("{tag: store, kind: category, source: members.store, sensitivity: sensitive}")?;
     assert_eq!(cleared.decide(&phone(6), "stores")?.offer, "");
     Ok(())
 }

@@ -44,7 +44,7 @@ const SOUTH: &str = "EXISTS (SELECT 1 FROM lines WHERE shop = 'south')";
 fn shop(flags: &[&str]) -> Result<Store> {
     let store = Store::empty(flags)?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("a.yaml", DOCUMENTS)?])?;
+    store.apply(DOCUMENTS)?;
     admin.ask(&["load", &store.file("a.csv", LINES)?, "--table=lines"])?;
     Ok(store)
 }

@@ -4,14 +4,14 @@
 
 use std::{
     fmt::Write,
-    fs,
     process::{Command, Stdio},
 };
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Server, binary, wait_until};
+use tagma_tests::harness::{Server, binary, request_with_token, wait_until, write_file};
 use tempfile::TempDir;
+use tonic::Request;
 
 const ADMIN_TOKEN: &str = "an-admin-token-of-more-than-32-characters";
 
@@ -207,6 +207,11 @@ impl Session {
         Ok(serde_json::from_str(&output.stdout)?)
     }
 
+    /// A gRPC request with this token.
+    pub(super) fn request<T>(&self, message: T) -> Result<Request<T>> {
+        request_with_token(Some(&self.token), message)
+    }
+
     /// The output of a command that must fail with this kind of error.
     pub(super) fn fails(&self, kind: &str, arguments: &[&str]) -> Result<String> {
         let output = self.run(arguments)?;
@@ -231,9 +236,7 @@ impl Store {
     /// A server without data.
     pub(super) fn empty(flags: &[&str]) -> Result<Self> {
         let files = tempfile::tempdir()?;
-        let token_file = files.path().join("admin-token");
-        fs::write(&token_file, ADMIN_TOKEN)?;
-        let token_file = token_file.to_string_lossy();
+        let token_file = write_file(files.path(), "admin-token", ADMIN_TOKEN)?;
         let own = ["--shards", "3", "--auth", "--admin-token-file", &token_file];
         let mut server = Server::launch_with(&[&own, flags].concat(), None)?;
         let admin = Session {
@@ -274,15 +277,10 @@ impl Store {
         )?;
         let admin = &store.admin;
         for documents in [DEFINITIONS, READERS] {
-            admin.ask(&["apply", "-f", &store.file("all.yaml", documents)?])?;
+            store.apply(documents)?;
         }
-        admin.ask(&[
-            "load",
-            &store.file("m.csv", &members)?,
-            "--table",
-            "members",
-        ])?;
-        admin.ask(&["load", &store.file("o.csv", &orders)?, "--table", "orders"])?;
+        store.load("members", "m.csv", &members)?;
+        store.load("orders", "o.csv", &orders)?;
         admin.ask(&["tag", "run"])?;
         admin.ask(&[
             "segment",
@@ -299,9 +297,19 @@ impl Store {
 
     /// Writes a file and returns its path.
     pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.files.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        write_file(self.files.path(), name, text)
+    }
+
+    /// As [`Server::apply`], with the admin's token.
+    pub(super) fn apply(&self, documents: &str) -> Result<Value> {
+        let path = self.file("documents.yaml", documents)?;
+        self.admin.ask(&["apply", "-f", &path])
+    }
+
+    /// As [`Server::load`], with the admin's token.
+    pub(super) fn load(&self, table: &str, name: &str, text: &str) -> Result<Value> {
+        let path = self.file(name, text)?;
+        self.admin.ask(&["load", &path, "--table", table])
     }
 
     /// A new token with these flags of `tagma token create`, and its ID.

@@ -10,7 +10,6 @@ use tagma_proto::{
         ingest::v1::{OpenLoadRequest, ingest_service_client::IngestServiceClient},
     },
 };
-use tonic::Request;
 
 use super::store::{Session, Store};
 
@@ -31,17 +30,9 @@ const MONDAY: &str = "card,day,amount\na,2026-03-02,5\na,2026-03-02,5\n";
 
 fn store_with_till() -> Result<Store> {
     let store = Store::empty(&[])?;
-    let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("till.yaml", TILL)?])?;
-    admin.ask(&["load", &store.file("mon.csv", MONDAY)?, "--table", "till"])?;
+    store.apply(TILL)?;
+    store.load("till", "mon.csv", MONDAY)?;
     Ok(store)
-}
-
-fn request_of<T>(session: &Session, message: T) -> Result<Request<T>> {
-    let mut request = Request::new(message);
-    let bearer = format!("Bearer {}", session.token).parse()?;
-    request.metadata_mut().insert("authorization", bearer);
-    Ok(request)
 }
 
 /// Opens a load as a client does that cannot have its keys computed.
@@ -50,7 +41,7 @@ fn open_plain_load(session: &Session) -> Result<()> {
         table: "till".to_owned(),
         ..OpenLoadRequest::default()
     };
-    let request = request_of(session, open)?;
+    let request = session.request(open)?;
     tokio::runtime::Runtime::new()?.block_on(async {
         let mut client = IngestServiceClient::new(connect(&session.endpoint)?);
         client.open_load(request).await?;
@@ -59,7 +50,7 @@ fn open_plain_load(session: &Session) -> Result<()> {
 }
 
 fn row_key_secret(session: &Session) -> Result<String> {
-    let request = request_of(session, ListTablesRequest { for_writing: true })?;
+    let request = session.request(ListTablesRequest { for_writing: true })?;
     tokio::runtime::Runtime::new()?.block_on(async {
         let mut client = CatalogServiceClient::new(connect(&session.endpoint)?);
         let response = client.list_tables(request).await?;

@@ -5,8 +5,9 @@ use std::fs;
 use anyhow::{Context, Result};
 use serde_json::Value;
 use tagma_store::{ObjectKind, decode_single, encode_single};
+use tagma_tests::harness::files_below;
 
-use super::shell::{Shell, column, files, start, text};
+use super::shell::{Shell, column, start, text};
 
 #[test]
 fn the_log_is_durable_can_be_filtered_and_shows_tampering() -> Result<()> {
@@ -27,7 +28,7 @@ fn the_log_is_durable_can_be_filtered_and_shows_tampering() -> Result<()> {
     auditor.fails(&format!("audit verify --expect {unknown}"), "record 1 ")?;
 
     let store = server.data().join("objects");
-    let objects = files(&store.join("audit"))?;
+    let objects = files_below(&store.join("audit"))?;
     let path = objects.first().context("no audit object")?;
     let key = path.strip_prefix(&store)?.to_string_lossy();
     let original = fs::read(path)?;

@@ -16,7 +16,7 @@ use tagma_proto::{
     from_status,
     pb::access::v1::{LoginRequest, auth_service_client::AuthServiceClient},
 };
-use tagma_tests::harness::{Authority, Process, Program, free_address, wait_until};
+use tagma_tests::harness::{Authority, Process, Program, free_address, wait_for_ok, wait_until};
 use tempfile::TempDir;
 
 use super::{
@@ -116,10 +116,8 @@ fn every_coordinator_accepts_new_tokens_and_rejects_revoked_ones() -> Result<()>
     assert_eq!(BTreeSet::from_iter(column(revocations, "chain")?).len(), 3);
     assert_eq!(automation.ok("audit verify")?["intact"], true);
     fs::write(directory.path().join("token"), ADMIN_TOKEN.to_uppercase())?;
-    wait_until("the old admin token is rejected", || {
-        Ok(automation
-            .fails("whoami", "not valid")
-            .map_err(|error| error.to_string()))
+    wait_for_ok("the old admin token is rejected", || {
+        automation.fails("whoami", "not valid")
     })?;
 
     let logs = String::from_iter(nodes.iter().map(|(process, _)| process.log()));

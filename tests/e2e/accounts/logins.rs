@@ -5,9 +5,9 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use anyhow::{Result, ensure};
 use arrow_flight::sql::client::FlightSqlServiceClient;
 use tagma_proto::channel::connect;
-use tagma_tests::harness::{Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Server, files_below, has_crash_points, wait_for_ok};
 
-use super::shell::{PASSWORD, Shell, column, files, start};
+use super::shell::{PASSWORD, Shell, column, start};
 
 const NEW_PASSWORD: &str = "another long password";
 
@@ -46,7 +46,7 @@ fn users_and_tokens_work_survive_a_restart_and_leave_no_secret_behind() -> Resul
     assert_eq!(log.matches(&generated).count(), 1);
     let secrets = [PASSWORD, NEW_PASSWORD, &personal, &revoked, &session];
     assert!(!secrets.iter().any(|secret| log.contains(secret)), "{log}");
-    for file in files(&server.data())? {
+    for file in files_below(&server.data())? {
         let content = String::from_utf8_lossy(&fs::read(&file)?).into_owned();
         let leaks = secrets.iter().any(|secret| content.contains(secret));
         ensure!(
@@ -119,11 +119,7 @@ fn manage_tokens(admin: &Shell, ann: &Shell) -> Result<(String, String)> {
     assert!(column(&crm.ok("token list --all")?["tokens"], "name")?.is_empty());
 
     let expiring = ann.with_token(&brief)?;
-    wait_until("the token expires", || {
-        Ok(expiring
-            .fails("whoami", "expired")
-            .map_err(|error| error.to_string()))
-    })?;
+    wait_for_ok("the token expires", || expiring.fails("whoami", "expired"))?;
     assert_eq!(
         column(&ann.ok("token list")?["tokens"], "name")?,
         ["laptop"]

@@ -3,7 +3,7 @@
 use std::{
     fs,
     io::Write,
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::{Command, Output, Stdio},
 };
 
@@ -138,19 +138,4 @@ pub(crate) fn start(flags: &[&str]) -> Result<(Server, String)> {
             .ok_or(log.clone()))
     })?;
     Ok((server, password))
-}
-
-/// All files below a directory, sorted.
-pub(crate) fn files(directory: &Path) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(directory)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            found.extend(files(&path)?);
-        } else {
-            found.push(path);
-        }
-    }
-    found.sort();
-    Ok(found)
 }

@@ -2,17 +2,13 @@
 //! what is not whole.
 
 use std::fs;
-use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{Client, Process, Program, Server, has_crash_points};
+use tagma_tests::harness::{Client, Process, Program, Server, files_below, has_crash_points};
 
-use super::{files, number};
+use super::number;
 use crate::shop::{Expected, check, define};
-
-/// How a crash point ends a process.
-const SIGKILL: i32 = 9;
 
 #[test]
 fn what_was_cut_off_is_not_restored_and_the_next_backup_makes_it_whole() -> Result<()> {
@@ -32,7 +28,7 @@ fn what_was_cut_off_is_not_restored_and_the_next_backup_makes_it_whole() -> Resu
     let mut copied = 0;
     for points in ["backup.after_copy=1*return", "backup.before_keep=1*return"] {
         cut_off(client, folder, &shown, points)?;
-        let now = files(&copies)?.len();
+        let now = files_below(&copies)?.len();
         ensure!(now > copied, "{points}: {now} copies after {copied}");
         copied = now;
         let new = folder.join("new");
@@ -44,7 +40,7 @@ fn what_was_cut_off_is_not_restored_and_the_next_backup_makes_it_whole() -> Resu
     }
 
     // As a power cut leaves it where nobody waits for the disk.
-    let torn = files(&copies)?.pop().context("no copies")?;
+    let torn = files_below(&copies)?.pop().context("no copies")?;
     let bytes = fs::read(&torn)?;
     fs::write(&torn, &bytes[..bytes.len() / 2])?;
     let made = client.ask(&["backup", "create", &shown])?;
@@ -68,7 +64,6 @@ fn cut_off(client: &Client, folder: &Path, place: &str, points: &str) -> Result<
         variables: Vec::new(),
         log: folder.join("backup.log"),
     };
-    let status = Process::start(&program, Some(points))?.wait()?;
-    ensure!(status.signal() == Some(SIGKILL), "{points}: {status}");
+    Process::start(&program, Some(points))?.wait_for_crash(points)?;
     Ok(())
 }

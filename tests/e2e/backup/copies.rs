@@ -4,9 +4,9 @@ use std::{fs, path::Path, process::Command};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use tagma_tests::harness::{Process, Server, wait_until};
+use tagma_tests::harness::{Process, Server, files_below, wait_until};
 
-use super::{files, lost_log::recover};
+use super::lost_log::recover;
 use crate::deliveries::shop::{Shop, phone, text};
 use crate::streams::kafka_double::{KafkaDouble, KafkaRecord};
 
@@ -120,7 +120,7 @@ fn a_restore_with_the_hold_reaches_nothing_until_it_is_promoted() -> Result<()> 
     let backups = production.folder().join("backups").display().to_string();
     shop.run("backup create", &[&backups])?;
     production.process().kill()?;
-    let exported = files(lake.path())?;
+    let exported = files_below(lake.path())?;
     click(2);
 
     let key = format!("--key={}/identity.key", production.data().display());
@@ -139,14 +139,14 @@ fn a_restore_with_the_hold_reaches_nothing_until_it_is_promoted() -> Result<()> 
     }
     assert_eq!(shop.run("connector show clicks", &[])?["state"], "paused");
     assert_eq!(count_clicks(&shop)?, 1);
-    assert_eq!(files(lake.path())?, exported);
+    assert_eq!(files_below(lake.path())?, exported);
     ensure!(shop.take_addresses().is_empty(), "the copy has sent");
 
     ensure!(shop.run("cluster promote", &[])?["was_copy"] == true);
     shop.run(send, &[])?;
     assert_eq!(shop.take_addresses(), [0, 1, 2].map(phone));
     assert_eq!(shop.run("export run lake", &[])?["people"], 3);
-    assert_ne!(files(lake.path())?, exported);
+    assert_ne!(files_below(lake.path())?, exported);
     wait_until("the connector continues by itself", || {
         let found = count_clicks(&shop)?;
         Ok((found == 2).then_some(()).ok_or(format!("{found} clicks")))
@@ -214,7 +214,7 @@ fn an_old_disk_neither_serves_nor_writes() -> Result<()> {
     shop.run("consent set hook opted_out", &[&phone(1)])?;
     server.process().kill()?;
     let archive = server.data().join("objects/archive");
-    let archived = files(&archive)?;
+    let archived = files_below(&archive)?;
     fs::remove_dir_all(&disk)?;
     fs::rename(&old, &disk)?;
     // Each start adds a term and an entry to the old log.
@@ -224,7 +224,7 @@ fn an_old_disk_neither_serves_nor_writes() -> Result<()> {
     }
     let log = server.process().log();
     ensure!(log.contains("tagma cluster recover"), "{log}");
-    assert_eq!(files(&archive)?, archived);
+    assert_eq!(files_below(&archive)?, archived);
 
     fs::rename(&disk, &old)?;
     recover(&server, &["--yes", &format!("--disk={}", old.display())])?;

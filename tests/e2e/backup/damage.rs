@@ -4,15 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{Client, Process, Program, Server};
+use tagma_tests::harness::{Client, Process, Program, Server, files_below};
 
-use super::files;
 use crate::shop::{Expected, check, define, load, run_tags};
 
 /// Flips a bit in the middle of the largest copy; its path.
 fn damage(place: &Path) -> Result<PathBuf> {
     let mut copies = Vec::new();
-    for path in files(&place.join("objects"))? {
+    for path in files_below(&place.join("objects"))? {
         copies.push((fs::metadata(&path)?.len(), path));
     }
     let (_, largest) = copies.into_iter().max().context("no copies")?;
@@ -126,8 +125,7 @@ fn restoring_needs_the_key_and_an_empty_place() -> Result<()> {
     let taken = taken.to_string_lossy();
     let taken_by = restore(&["--store", &taken, "--key", &key])?;
     ensure!(taken_by.kind == "conflict", "{taken_by:?}");
-    let into_store = client.refused(&["backup", "create", &taken])?;
-    ensure!(into_store.kind == "conflict", "{into_store:?}");
+    client.fails_as(&["backup", "create", &taken], "conflict")?;
     of_another_cluster(other.client(), &place)
 }
 

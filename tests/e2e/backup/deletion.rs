@@ -2,9 +2,9 @@
 
 use anyhow::{Result, ensure};
 use serde_json::json;
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, files_below};
 
-use super::{files, number};
+use super::number;
 use crate::shop::{define, load, run_tags};
 
 #[test]
@@ -27,14 +27,13 @@ fn what_another_backup_needs_stays_and_the_rest_goes() -> Result<()> {
     let first = indexes[0].to_string();
     client.ask(&["backup", "delete", &shown, &first])?;
     let verified = client.ask(&["backup", "verify", &shown])?;
-    let left = files(&place.join("objects"))?.len();
+    let left = files_below(&place.join("objects"))?.len();
     ensure!(
         number(&verified, "objects")? == u64::try_from(left)?,
         "{verified}"
     );
     ensure!(verified["backups"] == 1, "{verified}");
-    let again = client.refused(&["backup", "delete", &shown, &first])?;
-    ensure!(again.kind == "not_found", "{again:?}");
+    client.fails_as(&["backup", "delete", &shown, &first], "not_found")?;
 
     // Pruning keeps what is young enough, and always the latest backup.
     let prune = |age| client.ask(&["backup", "prune", &shown, "--max-age", age]);
@@ -50,10 +49,10 @@ fn what_another_backup_needs_stays_and_the_rest_goes() -> Result<()> {
     let deleted = &last["pruned"]["deleted_backups"];
     ensure!(*deleted == json!([third["index"]]), "{last}");
     client.ask(&["backup", "verify", &shown])?;
-    let left = files(&place.join("objects"))?.len();
+    let left = files_below(&place.join("objects"))?.len();
     ensure!(last["objects"] == left, "{left} objects: {last}");
 
     client.ask(&["backup", "delete", &shown, &last["index"].to_string()])?;
-    ensure!(files(&place.join("objects"))?.is_empty());
+    ensure!(files_below(&place.join("objects"))?.is_empty());
     Ok(())
 }

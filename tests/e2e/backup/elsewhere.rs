@@ -1,15 +1,14 @@
 //! A backup that is made while rows come in, restored into a cluster of other workers.
 
-use std::fs;
 use std::path::Path;
 use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Cluster, Flags};
+use tagma_tests::harness::{Client, Cluster, Flags, files_below, write_file};
 
 use super::answers::{answers, members};
-use super::{files, number};
+use super::number;
 use crate::shop::{define, load, run_tags};
 
 /// Small figures, so that a few thousand rows are in runs, packs, map files and the journal, and
@@ -64,11 +63,11 @@ fn live_through(old: &Cluster) -> Result<()> {
 
     // What is there is not copied again.
     let copies = folder.join("backups/objects");
-    let before = files(&copies)?;
+    let before = files_below(&copies)?;
     let second = client.ask(&["backup", "create", &place])?;
     let new = number(&second, "new_objects")?;
     ensure!(new < number(&second, "objects")?, "{second}");
-    let copied = files(&copies)?.len() - before.len();
+    let copied = files_below(&copies)?.len() - before.len();
     ensure!(u64::try_from(copied)? == new, "{copied} files: {second}");
 
     let restored = restore(&place, index)?;
@@ -115,9 +114,9 @@ fn live(client: &Client, folder: &Path) -> Result<()> {
 }
 
 fn load_row(client: &Client, folder: &Path, name: &str, row: &str) -> Result<Value> {
-    let path = folder.join(format!("{name}.csv"));
-    fs::write(&path, format!("email,phone,paid_at,amount,city\n{row}\n"))?;
-    client.load_even_if_rejected(&["load", &path.to_string_lossy(), "--table", "orders"])
+    let text = format!("email,phone,paid_at,amount,city\n{row}\n");
+    let path = write_file(folder, &format!("{name}.csv"), &text)?;
+    client.load_even_if_rejected(&["load", &path, "--table", "orders"])
 }
 
 /// A cluster of three coordinators and three workers, of the backup at `index`.

@@ -4,22 +4,22 @@ use std::{fs, path::Path};
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Cluster, Flags, Server, has_crash_points, wait_until};
+use tagma_tests::harness::{
+    Client, Cluster, Flags, Server, files_below, has_crash_points, wait_until, write_file,
+};
 
-use super::{files, number};
+use super::number;
 
 /// Ann also has a dead letter.
 const DUMP: &str = "ann@example.com,2024-01-01,1\nbob@example.com,2024-01-02,2\n\
                     cat@example.com,2024-01-03,4\nann@example.com,never,8\n";
 
 fn load(client: &Client, folder: &Path, name: &str, rows: &str) -> Result<Value> {
-    let path = folder.join(format!("{name}.csv"));
     let mut csv = "buyer,email,paid_at,amount\n".to_owned();
     for row in rows.lines() {
         csv.extend(["by-", &row[..3], ",", row, "\n"]);
     }
-    fs::write(&path, csv)?;
-    let path = path.to_string_lossy();
+    let path = write_file(folder, &format!("{name}.csv"), &csv)?;
     let mut arguments = vec!["load", &path, "--table", "orders"];
     if name == "first" {
         arguments.extend(["--create", "--id", "email", "--time", "paid_at"]);
@@ -77,7 +77,7 @@ fn erase_during_outage(client: &Client, mirror: &Path, name: &str) -> Result<()>
     })?;
     fs::remove_file(&log)?;
     // The leader's retry may create the directory first, so the entries move one by one.
-    for file in files(&aside)? {
+    for file in files_below(&aside)? {
         let target = log.join(file.strip_prefix(&aside)?);
         fs::create_dir_all(target.parent().unwrap_or(&log))?;
         fs::rename(file, target)?;
@@ -153,7 +153,7 @@ fn an_erased_person_stays_absent_after_a_reload_an_undo_and_a_restore() -> Resul
     // The next generation repeats only the new erasure, so Cat stays.
     client.ask(&["backup", "create", &next_place])?;
     erase(client, "bob", &["--purge"])?;
-    let restored = files(&new.data().join("objects/restored"))?;
+    let restored = files_below(&new.data().join("objects/restored"))?;
     ensure!(!format!("{restored:?}").contains("catalog"), "{restored:?}");
     let sources = ["--erasures", &text(&new.data()), "--erasures", &mirror];
     let (next, output) = restore(&new, &next_place, &sources)?;
@@ -166,7 +166,7 @@ fn an_erased_person_stays_absent_after_a_reload_an_undo_and_a_restore() -> Resul
 fn a_restore_spares_the_people_whom_the_backup_links_to_an_erased_one() -> Result<()> {
     let old = Server::start_with(&["--shards", "2"])?;
     let (client, source) = (old.client(), text(&old.data()));
-    let identity = |words: &str| client.ask(&Vec::from_iter(words.split(' '))).map(drop);
+    let identity = |words: &str| client.run(words).map(drop);
     load_both(client, old.folder())?;
     // Ann is the loser of one wrong merge, and the survivor of another.
     identity("identity merge email:ann@example.com email:bob@example.com")?;

@@ -4,9 +4,8 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server, wait_until};
+use tagma_tests::harness::{Client, Server, files_below, wait_until};
 
-use super::files;
 use crate::deliveries::shop::{Shop, phone, text};
 
 pub(super) fn recover(server: &Server, flags: &[&str]) -> Result<Value> {
@@ -35,14 +34,14 @@ fn lose_commands(
     // The response waits for the archive.
     shop.run("consent set hook opted_out", &[&phone(1)])?;
     let archive = server.data().join("objects/archive");
-    let before = files(&archive)?;
+    let before = files_below(&archive)?;
     for command in commands {
         shop.run(command, &[])?;
     }
     shop.load("customers", &format!("member_no,n\n{member},9\n"))?;
     let assigned = oneid(shop, member)?;
     server.process().kill()?;
-    for file in files(&archive)?
+    for file in files_below(&archive)?
         .iter()
         .filter(|file| !before.contains(file))
     {
@@ -85,13 +84,13 @@ fn a_recovery_reuses_no_oneid_and_a_surviving_disk_loses_nothing() -> Result<()>
     let objects = server.data().join("objects");
     let purged = shop.client.status()?["cluster_id"].take();
     shop.run("privacy erase member_no:M0 --yes --purge", &[])?;
-    let archive = files(&objects.join("archive"))?;
+    let archive = files_below(&objects.join("archive"))?;
     let own = objects.join("archive").join(text(&purged)?);
     ensure!(
         archive.iter().all(|file| file.starts_with(&own)),
         "{archive:?}"
     );
-    let restored = files(&objects.join("restored"))?;
+    let restored = files_below(&objects.join("restored"))?;
     ensure!(!format!("{restored:?}").contains("catalog"), "{restored:?}");
     Ok(())
 }
@@ -151,13 +150,13 @@ fn unreferenced_objects_are_verified_and_repaired(server: &mut Server, shop: &Sh
     let objects = server.data().join("objects");
     let cluster = shop.client.status()?["cluster_id"].take();
     let marker = objects.join(format!("cluster/founded-{}", text(&cluster)?));
-    let fence = files(&objects.join("fenced"))?.remove(0);
+    let fence = files_below(&objects.join("fenced"))?.remove(0);
     fs::write(&fence, "corrupt")?;
     server.restart()?;
     shop.fails("cluster verify", &[], "fenced/")?;
     shop.run("cluster repair", &[])?;
     shop.run("privacy erase member_no:M0 --yes", &[])?;
-    let erasure = files(&objects.join("erasures"))?.remove(0);
+    let erasure = files_below(&objects.join("erasures"))?.remove(0);
     for (path, name) in [
         (erasure, "erasures/"),
         (fence, "fenced/"),
@@ -197,12 +196,12 @@ fn a_server_does_not_start_on_the_store_of_another_cluster() -> Result<()> {
     let (mut other, other_shop) = Shop::on_server(5)?;
     let store = other.data().join("objects");
     wait_until("the other cluster has an archive", || {
-        let archived = files(&store.join("archive")).is_ok_and(|files| !files.is_empty());
+        let archived = files_below(&store.join("archive")).is_ok_and(|files| !files.is_empty());
         Ok(archived.then_some(()).ok_or("it has none".to_owned()))
     })?;
     server.process().kill()?;
     other.process().stop()?;
-    let before = files(&store.join("archive"))?;
+    let before = files_below(&store.join("archive"))?;
     let objects = server.data().join("objects");
     fs::remove_dir_all(&objects)?;
     fs::rename(&store, &objects)?;
@@ -211,7 +210,7 @@ fn a_server_does_not_start_on_the_store_of_another_cluster() -> Result<()> {
     let log = server.process().log();
     ensure!(log.contains("this cluster's own --store"), "{log}");
     fs::rename(&objects, &store)?;
-    assert_eq!(files(&store.join("archive"))?, before);
+    assert_eq!(files_below(&store.join("archive"))?, before);
     other.restart()?;
     assert_eq!(other_shop.client.count("TRUE")?, 5);
     Ok(())

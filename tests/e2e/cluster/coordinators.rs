@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Cluster, PATIENCE, Server, wait_until};
+use tagma_tests::harness::{Client, Cluster, PATIENCE, Server, wait_for_ok, wait_until};
 
 use super::writer::Writer;
 
@@ -50,9 +50,8 @@ fn live_through(cluster: &mut Cluster) -> Result<()> {
     let counted = client.count("TRUE")?;
     cluster.kill_coordinator(1)?;
     let other = cluster.client_of(2)?.with_timeout("5s");
-    let left = wait_until("the others go on", || {
-        let asked = other.ask(&["count", "TRUE", "--linearizable"]);
-        Ok(asked.map_err(|error| error.to_string()))
+    let left = wait_for_ok("the others go on", || {
+        other.ask(&["count", "TRUE", "--linearizable"])
     })?;
     ensure!(left["count"] == counted, "{counted} before, {left}");
     Ok(())
@@ -104,11 +103,9 @@ fn move_the_only_one(cluster: &mut Cluster) -> Result<()> {
     change(&client, &["replace-coordinator", "1", &new])?;
     cluster.kill_coordinator(1)?;
     let left = cluster.client_of(2)?;
-    wait_until("the new one leads", || {
-        let asked = left
-            .with_timeout("5s")
-            .ask(&["count", "TRUE", "--linearizable"]);
-        Ok(asked.map_err(|error| error.to_string()))
+    wait_for_ok("the new one leads", || {
+        left.with_timeout("5s")
+            .ask(&["count", "TRUE", "--linearizable"])
     })?;
     ensure!(voters(&left)? == [2]);
     Ok(())

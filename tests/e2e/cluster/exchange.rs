@@ -4,7 +4,9 @@ use std::fmt::Write;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Cluster, Flags, free_address, metric_at, wait_until};
+use tagma_tests::harness::{
+    Client, Cluster, Flags, free_address, metric_at, wait_until, write_file,
+};
 
 use super::owns_something;
 
@@ -41,9 +43,7 @@ fn compare(cluster: &mut Cluster, metrics: &str) -> Result<()> {
     for row in 0..ROWS {
         writeln!(csv, "c{},2026-01-01,k{},{row}", row % 999, row / 2)?;
     }
-    let file = cluster.folder().join("orders.csv");
-    std::fs::write(&file, csv)?;
-    let file = file.display().to_string();
+    let file = write_file(cluster.folder(), "orders.csv", &csv)?;
     client.ask(&[
         "load", &file, "--table", "orders", "--id", "customer", "--time", "day", "--create",
     ])?;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tagma_tests::harness::{Cluster, wait_until};
+use tagma_tests::harness::{Cluster, wait_for_ok, wait_until};
 
 use crate::shop::{Expected, check, define, steps};
 
@@ -30,9 +30,8 @@ fn live_through(cluster: &mut Cluster) -> Result<()> {
     cluster.restart_coordinator(leader)?;
     cluster.restart_worker(1)?;
     let back = cluster.client_of(leader)?.with_timeout("5s");
-    wait_until("the old leader answers", || {
-        let asked = back.ask(&["count", "TRUE", "--linearizable"]);
-        Ok(asked.map_err(|error| error.to_string()))
+    wait_for_ok("the old leader answers", || {
+        back.ask(&["count", "TRUE", "--linearizable"])
     })?;
     wait_until("the killed worker is back", || {
         let status = client.status()?;

@@ -26,14 +26,12 @@ async fn live_through(cluster: &mut Cluster) -> Result<()> {
     ensure!(held_by(&client.status()?, "w1")? == 0, "it holds something");
     cluster.stop_worker(1)?;
     client.ask(&["cluster", "remove", "w1"])?;
-    let gone = client.refused(&["cluster", "drain", "w1"])?;
-    ensure!(gone.kind == "not_found", "{gone:?}");
+    client.fails_as(&["cluster", "drain", "w1"], "not_found")?;
 
     // It hands its shards over without being told to.
     cluster.stop_worker(2)?;
     ensure!(held_by(&client.status()?, "w2")? == 0, "it left something");
-    let last = client.refused(&["cluster", "drain", "w3"])?;
-    ensure!(last.kind == "unavailable", "{last:?}");
+    client.fails_as(&["cluster", "drain", "w3"], "unavailable")?;
     client.ask(&["cluster", "drain", "w3", "--undo"])?;
 
     // Whoever was removed is given nothing.

@@ -2,7 +2,7 @@
 //! fails, and nobody sends one again.
 
 use anyhow::Result;
-use tagma_tests::harness::{Cluster, wait_until};
+use tagma_tests::harness::{Cluster, wait_for_ok};
 
 use super::{moves::owns_something, steady::Steady, writer::Writer};
 use crate::shop::{Expected, check, define};
@@ -57,9 +57,8 @@ async fn ask_through(cluster: &mut Cluster) -> Result<()> {
 pub(crate) fn restart_coordinator(cluster: &mut Cluster, id: u64) -> Result<()> {
     cluster.restart_coordinator(id)?;
     let back = cluster.client_of(id)?.with_timeout("5s");
-    let answers = wait_until("the restarted coordinator answers", || {
-        let asked = back.ask(&["count", "TRUE", "--linearizable"]);
-        Ok(asked.map_err(|error| error.to_string()))
+    let answers = wait_for_ok("the restarted coordinator answers", || {
+        back.ask(&["count", "TRUE", "--linearizable"])
     });
     answers.map(drop)
 }

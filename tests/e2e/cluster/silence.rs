@@ -1,7 +1,7 @@
 //! A coordinator that hears of no leader answers nothing, and answers again once it does.
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{Client, Cluster, wait_until};
+use tagma_tests::harness::{Client, Cluster, wait_for_ok, wait_until};
 
 #[test]
 fn a_coordinator_without_a_leader_refuses_to_answer() -> Result<()> {
@@ -61,10 +61,7 @@ fn shows_jobs(client: &Client) -> Result<()> {
 }
 
 fn answers(client: &Client) -> Result<()> {
-    let answered = wait_until("it answers", || {
-        let asked = client.ask(&["count", "TRUE"]);
-        Ok(asked.map_err(|error| error.to_string()))
-    });
+    let answered = wait_for_ok("it answers", || client.ask(&["count", "TRUE"]));
     answered.map(drop)
 }
 

@@ -9,7 +9,7 @@ use tagma_proto::pb::ingest::v1::{
     value::Kind,
 };
 use tagma_tests::harness::open_channel;
-use tagma_tests::harness::{Client, Cluster, wait_until};
+use tagma_tests::harness::{Client, Cluster, wait_until, write_file};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
@@ -35,9 +35,7 @@ pub(super) struct Writer {
 impl Writer {
     /// Declares the table and begins to write to the coordinator at `url`.
     pub(super) fn start(cluster: &Cluster, url: String) -> Result<Self> {
-        let path = cluster.folder().join("visits.yaml");
-        std::fs::write(&path, TABLE)?;
-        let path = path.display().to_string();
+        let path = write_file(cluster.folder(), "visits.yaml", TABLE)?;
         cluster.client().ask(&["apply", "-f", &path])?;
         let (at, whom) = watch::channel(url);
         let (count, written) = watch::channel(0);

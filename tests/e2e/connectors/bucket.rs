@@ -3,11 +3,11 @@
 use std::fs::{self, File};
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::bucket::BucketServer;
 use anyhow::{Result, ensure};
 use tagma_tests::harness::{Client, Server, wait_until};
 
 use super::project::{Project, check_rows, wait_for};
+use crate::bucket::BucketServer;
 
 const RUN: [&str; 3] = ["connector", "run", "drops"];
 
@@ -30,12 +30,6 @@ fn document(project: &Project, bucket: &BucketServer) -> Result<String> {
     ))
 }
 
-fn fails(client: &Client, arguments: &[&str], expected: &str) -> Result<()> {
-    let error = client.refused(arguments)?;
-    ensure!(error.message.contains(expected), "{error:?}");
-    Ok(())
-}
-
 #[test]
 fn each_object_is_loaded_once_and_errors_are_shown() -> Result<()> {
     let (project, bucket) = (Project::new()?, BucketServer::start("exports")?);
@@ -44,7 +38,7 @@ fn each_object_is_loaded_once_and_errors_are_shown() -> Result<()> {
     let mut server = Server::start_with(&[&secrets])?;
     let (client, text) = (server.client().clone(), document(&project, &bucket)?);
     client.ask(&["apply", "-f", &project.documents(&text)?])?;
-    fails(&client, &RUN, "--channel-hosts")?;
+    client.fails_with(&RUN, "--channel-hosts")?;
     wait_until("the metrics show the failure", || {
         let is_shown = server.metric("tagma_connector_failing")? == 1.0
             && server.metric("tagma_connector_errors_total")? >= 1.0;
@@ -54,7 +48,7 @@ fn each_object_is_loaded_once_and_errors_are_shown() -> Result<()> {
     client.ask(&["connector", "pause", "drops"])?;
     server.set_flags(&[&hosts, &secrets]);
     server.restart()?;
-    fails(&client, &RUN, "is paused")?;
+    client.fails_with(&RUN, "is paused")?;
     client.ask(&["connector", "resume", "drops"])?;
     assert_eq!(client.ask(&RUN)?["rows"], 0, "an empty prefix is no error");
     put(&bucket, "m.csv", "card,n\nc1,1\nc2,2\n")?;
@@ -63,7 +57,7 @@ fn each_object_is_loaded_once_and_errors_are_shown() -> Result<()> {
     // Earlier keys are found, and an invalid object holds up no other.
     put(&bucket, "a.csv", "other,n\nx,3\n")?;
     put(&bucket, "b.ndjson", "{\"card\":\"c3\",\"n\":3}\n")?;
-    fails(&client, &RUN, "in/a.csv")?;
+    client.fails_with(&RUN, "in/a.csv")?;
     wait_for(&client, "drops", |shown| shown["backlog"] == 1)?;
     check_rows(&client, "clicks", 3)?;
     put(&bucket, "a.csv", "card,n\nc4,4\n")?;
@@ -103,7 +97,7 @@ fn an_object_or_file_that_has_lost_a_column_is_held() -> Result<()> {
     assert_eq!(client.ask(&RUN)?["rows"], 2);
 
     put(&bucket, "b.csv", "card,id\nc1,1\n")?;
-    fails(client, &RUN, "no longer has `n`, so its rows are held")?;
+    client.fails_with(&RUN, "no longer has `n`, so its rows are held")?;
     check_rows(client, "sales", 2)?;
     let accepted = project.documents(&format!("{text}  exclude: [n]\n"))?;
     client.ask(&["apply", "-f", &accepted])?;
@@ -111,7 +105,7 @@ fn an_object_or_file_that_has_lost_a_column_is_held() -> Result<()> {
 
     let renamed = project.file("renamed.csv", "card,id,total\nc1,1,1\nc3,3,3\n")?;
     let load = ["load", &renamed, "--table", "sales"];
-    fails(client, &load, "--rename total=n")?;
+    client.fails_with(&load, "--rename total=n")?;
     client.refused(&["sql", "SELECT total FROM sales"])?;
     client.ask(&[&load[..], &["--rename", "total=n"]].concat())?;
     check_rows(client, "sales", 3)
@@ -134,7 +128,7 @@ fn an_older_range_is_held_until_its_deletions_are_allowed() -> Result<()> {
     client.ask(&RUN)?;
 
     put(&bucket, "b.csv", "card,n,sold_on\nc1,1,2026-03-01\n")?;
-    fails(client, &RUN, "looks like an older export")?;
+    client.fails_with(&RUN, "looks like an older export")?;
     check_rows(client, "sales", 2)?;
     client.ask(&[&RUN[..], &["--allow-deletions"]].concat())?;
     check_rows(client, "sales", 1)?;
@@ -163,8 +157,7 @@ fn the_newest_dump_replaces_the_table() -> Result<()> {
         server.client(),
         document(&project, &bucket)? + "  replace: true\n",
     );
-    fails(
-        client,
+    client.fails_with(
         &["apply", "-f", &project.documents(&text)?],
         "is an events table",
     )?;
@@ -250,8 +243,8 @@ fn check_documents(client: &Client, project: &Project, text: &str) -> Result<()>
         ("apply", "drops", "twin", "same source and table"),
     ] {
         let file = project.documents(&text.replace(from, to))?;
-        fails(client, &[verb, "-f", &file], expected)?;
+        client.fails_with(&[verb, "-f", &file], expected)?;
     }
     client.ask(&["apply", "--prune", "-f", &project.documents("")?])?;
-    fails(client, &RUN, "does not exist")
+    client.fails_with(&RUN, "does not exist")
 }

@@ -135,15 +135,13 @@ fn a_page_resumes_after_a_crash_between_its_writes() -> Result<()> {
     // Rows that differ from the committed ones are neither skipped nor sent twice.
     database.run("UPDATE orders SET card = concat(card, 'x')")?;
     server.restart()?;
-    let error = client.refused(&run)?;
-    ensure!(error.message.contains("resend_changed"), "{error:?}");
+    client.fails_with(&run, "resend_changed")?;
     database.run("UPDATE orders SET card = replace(card, 'x', '')")?;
     client.ask(&run)?;
     check_rows(&client, "orders", ROUND_ROWS)?;
 
     project.file("password", "wrong")?;
-    let error = client.refused(&run)?;
-    ensure!(error.message.contains("password"), "{error:?}");
+    client.fails_with(&run, "password")?;
     database.run("ALTER TABLE orders ADD paid DECIMAL(8, 2) DEFAULT 9.5")?;
     insert(&database, 1)?;
     project.file("password", "secret")?;

@@ -1,10 +1,8 @@
 //! Documents and secrets in a directory, and two tables of rows that are numbered from 1.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, wait_until};
+use tagma_tests::harness::{Client, wait_until, write_file};
 use tempfile::TempDir;
 
 const TABLES: &str = "
@@ -37,9 +35,7 @@ impl Project {
 
     /// Writes a file and returns its path.
     pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.0.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
+        write_file(self.0.path(), name, text)
     }
 
     /// A file with the tables and these documents.

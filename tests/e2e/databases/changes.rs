@@ -30,12 +30,6 @@ fn warns(status: &Value, expected: &str) -> Result<()> {
     Ok(())
 }
 
-fn fails(shop: &Shop<'_>, arguments: &[&str], expected: &str) -> Result<()> {
-    let error = shop.client.refused(arguments)?;
-    ensure!(error.message.contains(expected), "{error:?}");
-    Ok(())
-}
-
 #[test]
 fn a_keyed_table_gets_every_change_once() -> Result<()> {
     Shop::with_each_database(&|shop| {
@@ -54,7 +48,8 @@ fn a_keyed_table_gets_every_change_once() -> Result<()> {
             shop,
             "query: 'SELECT * FROM orders WHERE id < 0', missing: delete",
         )?;
-        fails(shop, &COMPARE, "unusual share of the table's 4 rows")?;
+        shop.client
+            .fails_with(&COMPARE, "unusual share of the table's 4 rows")?;
         shop.server.restart()?;
         let status = check(shop, &[], "10:9 20:7 31:5 50:8", 12)?;
         assert_eq!(status["held_deletions"], 4);
@@ -119,7 +114,7 @@ fn check_comparisons(shop: &Shop<'_>) -> Result<()> {
     // Rows of another writer are not deleted without a decision.
     let file = shop.file("other.csv", "id,customer,amount,at\n60,cat,1,2025-01-01\n")?;
     shop.client.ask(&["load", &file, "--table", "orders"])?;
-    fails(shop, &COMPARE, "other writers")?;
+    shop.client.fails_with(&COMPARE, "other writers")?;
     let id = shop.client.ask(&["load", "list"])?["loads"][0]["id"].to_string();
     shop.client.ask(&["load", "undo", &id])?;
     shop.execute("UPDATE orders SET customer = NULL WHERE id = 50")?;
@@ -217,7 +212,8 @@ fn a_new_connector_that_would_miss_late_rows_fails() -> Result<()> {
         let connector = shop.connector("orders", "cursor: at, query: orders");
         let table = TABLE.replace(", at: timestamp", "");
         shop.apply(&format!("{table}kind: events\n{connector}"))?;
-        fails(shop, &["connector", "run", "orders"], "does not store `at`")
+        shop.client
+            .fails_with(&["connector", "run", "orders"], "does not store `at`")
     })
 }
 
@@ -234,10 +230,11 @@ fn an_events_table_gets_late_rows_and_never_a_second_copy() -> Result<()> {
             documents("query: 'SELECT * FROM orders WHERE id > 0'"),
         );
         let compared = shop.file("x.yaml", &documents("query: orders, compare: '@daily'"))?;
-        fails(shop, &["apply", "-f", &compared], "is an events table")?;
+        shop.client
+            .fails_with(&["apply", "-f", &compared], "is an events table")?;
         shop.apply(&first)?;
         warns(&check(shop, &[], "10:1 30:3", 2)?, "1 rows are not loaded")?;
-        fails(shop, &COMPARE, "is an events table")?;
+        shop.client.fails_with(&COMPARE, "is an events table")?;
         shop.execute(
             "INSERT INTO orders VALUES (30, 'ann', 3, '2025-01-01 12:00:00'),
              (31, 'bob', 5, '2025-01-01 11:30:00'), (99, 'bob', 9, '2999-01-01')",
@@ -263,7 +260,7 @@ fn an_events_table_gets_late_rows_and_never_a_second_copy() -> Result<()> {
             "the query or the database has changed",
         )?;
         let reset = ["connector", "reset", "orders"];
-        fails(shop, &reset, "--allow-duplicates")?;
+        shop.client.fails_with(&reset, "--allow-duplicates")?;
         let accepted = [&reset[..], &["--position", "2025-01-01 12:00:00"]].concat();
         let status = shop.client.ask(&accepted)?;
         ensure!(!status.to_string().contains("changed"), "{status}");
@@ -332,8 +329,9 @@ fn a_renamed_column_holds_the_connector_until_it_is_mapped_or_excluded() -> Resu
              UPDATE orders SET total = 9, at = '2025-01-02' WHERE id = 10",
         )?;
         let held = "no longer has `amount` (probably renamed: amount → total)";
-        fails(shop, &COMPARE[..3], held)?;
-        fails(shop, &COMPARE, "select `total AS amount`")?;
+        shop.client.fails_with(&COMPARE[..3], held)?;
+        shop.client
+            .fails_with(&COMPARE, "select `total AS amount`")?;
         let amounts = || shop.lines("SELECT concat(id, ':', amount) AS line FROM orders");
         assert_eq!(amounts()?, ["10:1", "20:2", "30:3", "60:6"]);
         shop.client.refused(&["sql", "SELECT total FROM orders"])?;
@@ -342,7 +340,8 @@ fn a_renamed_column_holds_the_connector_until_it_is_mapped_or_excluded() -> Resu
         shop.run(&["orders"])?;
         assert_eq!(amounts()?, ["10:9", "20:2", "30:3", "60:6"]);
         apply("query: 'SELECT id, customer, at FROM orders'")?;
-        fails(shop, &COMPARE[..3], "adding `amount` to its `exclude`")?;
+        shop.client
+            .fails_with(&COMPARE[..3], "adding `amount` to its `exclude`")?;
         apply("query: 'SELECT id, customer, at FROM orders', exclude: [amount]")?;
         shop.run(&["orders"])?;
         assert_eq!(amounts()?[0], "10:", "the loss is accepted");

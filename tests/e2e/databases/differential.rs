@@ -1,7 +1,6 @@
 //! The port and a real PostgreSQL return the same values and types for `differential.txt`.
 
 use std::error::Error;
-use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use tagma_tests::harness::{Server, free_address};
@@ -150,13 +149,8 @@ async fn statements_give_the_values_and_types_of_postgresql() -> Result<()> {
 
     let address = free_address()?.to_string();
     let server = Server::start_with(&["--shards", "2", "--postgres", &address])?;
-    let path = |name: &str| server.folder().join(name).display().to_string();
-    fs::write(path("o.yaml"), DEFINITIONS)?;
-    fs::write(path("o.csv"), ROWS)?;
-    server.client().ask(&["apply", "-f", &path("o.yaml")])?;
-    server
-        .client()
-        .ask(&["load", &path("o.csv"), "--table", "o"])?;
+    server.apply(DEFINITIONS)?;
+    server.load("o", "o.csv", ROWS)?;
     let tagma = connect(&format!("postgres://ana@{address}/tagma")).await?;
 
     let lines = include_str!("differential.txt").lines();

@@ -56,9 +56,7 @@ fn a_query_is_loaded_once_with_its_types() -> Result<()> {
     // Nothing is one thing, an empty text another.
     let tag = "tag: notes\nkind: int\nlevel: base\n\
                sql: SELECT oneid, count(note) AS value FROM orders GROUP BY oneid\n";
-    let path = server.folder().join("tag.yaml");
-    std::fs::write(&path, tag)?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(tag)?;
     client.ask(&["tag", "run"])?;
     ensure!(client.count("notes = 1")? == 2 && client.count("notes = 0")? == 1);
     refusals(client, &postgres)

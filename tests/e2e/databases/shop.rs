@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, write_file};
 use tempfile::TempDir;
 
 use super::{MariaDb, Postgres};
@@ -62,9 +62,7 @@ impl<'a> Shop<'a> {
 
     /// Writes a file and returns its path.
     pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.directory.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
+        write_file(self.directory.path(), name, text)
     }
 
     /// The document of a connector that has the name of its table.

@@ -3,15 +3,15 @@
 use anyhow::{Result, ensure};
 use tagma_tests::harness::{Server, wait_until};
 
-use super::{NARROW, apply, letters, write};
+use super::{NARROW, letters};
 
 #[test]
 fn letters_are_there_for_as_long_as_they_are_kept() -> Result<()> {
     let flags = ["--keep-dead-letters", "3s", "--flush-rows", "1"];
     let server = Server::start_with(&flags)?;
-    apply(&server, NARROW)?;
+    server.apply(NARROW)?;
     let client = server.client();
-    let file = write(&server, "a.csv", "phone,amount\np1,1\np2,2.5\n")?;
+    let file = server.file("a.csv", "phone,amount\np1,1\np2,2.5\n")?;
     let loaded = client.load_even_if_rejected(&["load", &file, "--table", "orders"])?;
     let index = loaded["loads"][0]["index"].to_string();
     ensure!(letters(client, &["--at", &index])?.len() == 1);

@@ -5,16 +5,16 @@ use std::fs;
 use anyhow::{Result, ensure};
 use tagma_tests::harness::Server;
 
-use super::{NARROW, apply, write};
+use super::NARROW;
 
 #[test]
 fn rows_that_could_not_be_read_are_mended_as_they_came() -> Result<()> {
     let server = Server::start()?;
-    apply(&server, NARROW)?;
+    server.apply(NARROW)?;
     let client = server.client();
     let long = "7".repeat(9 << 20);
     let rows = format!("phone,amount\np1,10\np2,a lot\np3,1,2\np4,{long}\np5");
-    let file = write(&server, "a.csv", &rows)?;
+    let file = server.file("a.csv", &rows)?;
     client.load_even_if_rejected(&["load", &file, "--table", "orders"])?;
     ensure!(client.count("TRUE")? == 1);
 
@@ -44,7 +44,7 @@ fn a_row_beyond_the_limit_is_kept_whole_and_replayed() -> Result<()> {
     let client = server.client();
     let long = "y".repeat(3 << 20);
     let rows = format!("phone,note\np1,short\np2,{long}\n");
-    let file = write(&server, "a.csv", &rows)?;
+    let file = server.file("a.csv", &rows)?;
     client.ask(&[
         "load", &file, "--table", "notes", "--create", "--id", "phone",
     ])?;

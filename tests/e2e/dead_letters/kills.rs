@@ -1,15 +1,10 @@
 //! Killed between any two steps of reading letters again, each is a row once.
 
-use std::os::unix::process::ExitStatusExt;
-
 use anyhow::{Result, ensure};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::{Server, has_crash_points};
 
-use super::{NARROW, WIDE, apply, letters, write};
-
-/// How a crash point ends a process.
-const SIGKILL: i32 = 9;
+use super::{NARROW, WIDE, letters};
 
 /// Letters of a file: more than one page of them.
 const EACH: usize = 2_500;
@@ -21,7 +16,7 @@ fn each_letter_is_a_row_once_whenever_the_server_is_killed() -> Result<()> {
         return Ok(());
     }
     let mut server = Server::start_with(&["--shards", "2"])?;
-    apply(&server, NARROW)?;
+    server.apply(NARROW)?;
     let points = CRASH_POINTS
         .iter()
         .filter(|name| name.starts_with("commit."));
@@ -31,24 +26,16 @@ fn each_letter_is_a_row_once_whenever_the_server_is_killed() -> Result<()> {
         let rows = (0..EACH).map(|row| format!("p{number}-{row},{row}.5\n"));
         // Where no row fits, a file is refused: one that does.
         let text = format!("phone,amount\nq{number},1\n{}", rows.collect::<String>());
-        let file = write(&server, &format!("{number}.csv"), &text)?;
+        let file = server.file(&format!("{number}.csv"), &text)?;
         server
             .client()
             .load_even_if_rejected(&["load", &file, "--table", "orders"])?;
         files.push(file);
     }
-    apply(&server, WIDE)?;
+    server.apply(WIDE)?;
     for (point, file) in points.iter().zip(&files) {
         let replay = ["dead-letter", "replay", "--source", file];
-        server.process().stop()?;
-        server.relaunch(Some(&format!("{point}=1*return")))?;
-        server.wait_ready()?;
-        let client = server.client().clone();
-        let process = server.process();
-        client.try_ask(&replay, || Ok(process.ended()?.is_some()))?;
-        let status = server.process().wait()?;
-        ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
-        server.restart()?;
+        server.crash_during(point, &replay)?;
         let again = server.client().ask(&replay)?;
         ensure!(again["staying"] == 0, "{point}: {again}");
         ensure!(letters(server.client(), &["--source", file])?.is_empty());

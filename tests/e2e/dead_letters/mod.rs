@@ -5,11 +5,9 @@ mod export;
 mod kills;
 mod replay;
 
-use std::fs;
-
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::Client;
 
 /// Tables whose numbers are whole.
 const NARROW: &str = "
@@ -49,17 +47,6 @@ kind: decimal(18,2)
 level: base
 sql: SELECT oneid, CAST(level AS DECIMAL(18, 2)) AS value FROM members
 ";
-
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
-}
-
-fn apply(server: &Server, text: &str) -> Result<()> {
-    let path = write(server, "definitions.yaml", text)?;
-    server.client().ask(&["apply", "-f", &path]).map(drop)
-}
 
 fn letters(client: &Client, flags: &[&str]) -> Result<Vec<Value>> {
     let listed = client.ask(&[&["dead-letter", "list"], flags].concat())?;

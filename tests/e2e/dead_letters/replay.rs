@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_tests::harness::{Client, Server};
 
-use super::{NARROW, WIDE, apply, letters, write};
+use super::{NARROW, WIDE, letters};
 
 /// Rows and letters that a replay tells.
 fn replay(client: &Client, flags: &[&str]) -> Result<(Value, Value)> {
@@ -24,10 +24,10 @@ fn reasons(client: &Client) -> Result<Vec<String>> {
 #[test]
 fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "2", "--flush-rows", "3"])?;
-    apply(&server, NARROW)?;
+    server.apply(NARROW)?;
     let client = server.client().clone();
     let rows = "phone,amount\np1,10\np2,2.50\np3,a lot\n,5\np4,1,2\np5,\n";
-    let file = write(&server, "a.csv", rows)?;
+    let file = server.file("a.csv", rows)?;
     client.load_even_if_rejected(&["load", &file, "--table", "orders"])?;
     let before = reasons(&client)?;
     ensure!(before.len() == 4, "{before:?}");
@@ -37,7 +37,7 @@ fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
         "by the same rules for the same reasons"
     );
 
-    apply(&server, WIDE)?;
+    server.apply(WIDE)?;
     let index = client.ask(&["count", "TRUE"])?["index"].to_string();
     ensure!(replay(&client, &["--reason", "NOT FINITE"])? == (0.into(), 0.into()));
     ensure!(replay(&client, &["--table", "members"])? == (0.into(), 0.into()));
@@ -69,18 +69,17 @@ fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
 fn a_chinese_row_of_another_encoding_is_replayed_and_no_other_is_guessed_at() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
-    let file = server.folder().join("cities.csv");
     let mut rows = "phone,city\np1,北京\np2,杭州\np3,南京\np4,a\np5,b\n"
         .as_bytes()
         .to_vec();
     // 上海 in GB18030, and Zürich in Latin-1, which is valid GB18030, too.
     rows.extend_from_slice(b"p6,\xc9\xcf\xba\xa3\np7,Z\xfcrich\n");
+    let file = server.folder().join("cities.csv");
     fs::write(&file, rows)?;
     let table = "table: cities\nkind: events\nidentifiers: {phone: phone}\ncolumns: {city: text}";
-    apply(
-        &server,
-        &format!("identifier: phone\nnormalize: trim\n---\n{table}\n"),
-    )?;
+    server.apply(&format!(
+        "identifier: phone\nnormalize: trim\n---\n{table}\n"
+    ))?;
     client.load_even_if_rejected(&["load", &file.to_string_lossy(), "--table", "cities"])?;
     ensure!(client.count("TRUE")? == 5);
     ensure!(replay(client, &[])? == (1.into(), 1.into()));
@@ -112,16 +111,16 @@ fn of_their_load(client: &Client, file: &str) -> Result<()> {
 #[test]
 fn a_row_keeps_its_place_in_the_order_of_arrival() -> Result<()> {
     let server = Server::start()?;
-    apply(&server, NARROW)?;
+    server.apply(NARROW)?;
     let client = server.client();
     for (name, rows) in [
         ("first.csv", "phone,level\np1,1.5\np2,2.5\np3,3\n"),
         ("second.csv", "phone,level\np1,2\n"),
     ] {
-        let file = write(&server, name, rows)?;
+        let file = server.file(name, rows)?;
         client.load_even_if_rejected(&["load", &file, "--table", "members"])?;
     }
-    apply(&server, WIDE)?;
+    server.apply(WIDE)?;
     ensure!(replay(client, &[])? == (2.into(), 0.into()));
     client.ask(&["tag", "run"])?;
     ensure!(client.count("level = 2")? == 1, "what came later counts");

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use serde_json::json;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{wait_for_ok, wait_until};
 
 use super::shop::{Shop, people, phone};
 
@@ -101,10 +101,7 @@ fn an_export_through_a_follower_is_judged_by_the_record_of_the_leader() -> Resul
     shop.run(bind, &[])?;
     let leader = cluster.client().status()?["leader"].as_u64();
     shop.client = cluster.client_of(leader.context("no leader")? % 3 + 1)?;
-    wait_until("the follower has the binding", || {
-        let checked = check_exports(&shop);
-        Ok(checked.map_err(|error| error.to_string()))
-    })
+    wait_for_ok("the follower has the binding", || check_exports(&shop))
 }
 
 #[test]

@@ -93,12 +93,8 @@ fn outcome_rows_expire(shop: &Shop) -> Result<()> {
         "max-age set --deliveries off --outcomes 1s --grace off --yes",
         &[],
     )?;
-    wait_until("the outcome rows expire", || {
-        let left = shop
-            .client
-            .count("EXISTS (SELECT 1 FROM delivery_outcomes)")?;
-        Ok((left == 0).then_some(()).ok_or(left.to_string()))
-    })?;
+    shop.client
+        .wait_for_count("EXISTS (SELECT 1 FROM delivery_outcomes)", 0)?;
     let earlier = shop.run("count --at", &[&before["index"].to_string(), accepted])?;
     assert!(
         earlier["count"] == 0 && earlier["population"] == 9,
@@ -112,8 +108,6 @@ fn outcome_rows_expire(shop: &Shop) -> Result<()> {
         "deliver --wait --channel hook --content text=Hi",
         &["n < 2"],
     )?;
-    wait_until("only the new rows appear", || {
-        let people = shop.client.count(accepted)?;
-        Ok((people == 2).then_some(()).ok_or(people.to_string()))
-    })
+    // Only the new rows appear.
+    shop.client.wait_for_count(accepted, 2)
 }

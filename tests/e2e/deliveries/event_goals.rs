@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use anyhow::Result;
 use serde_json::json;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{wait_for_value, wait_until};
 
 use super::shop::{Shop, text};
 
@@ -107,10 +107,7 @@ fn long_conversions_are_recorded_although_no_one_reads_a_report() -> Result<()> 
     shop.wait_for_messages(8)?;
     order(&shop, &[(0..3, "done", 0)])?;
     let both = "(SELECT count(*) FROM delivery_outcomes WHERE event = 'converted') = 2";
-    wait_until("the conversions are written", || {
-        let found = shop.client.count(both)?;
-        Ok((found == 3).then_some(()).ok_or(found.to_string()))
-    })
+    shop.client.wait_for_count(both, 3)
 }
 
 #[test]
@@ -139,9 +136,8 @@ fn staff_get_tasks_for_the_control_group_only_in_a_campaign_with_an_alert() -> R
         let keys = json!({"campaign": name, "audience": "TRUE", "start": start, "steps": steps});
         shop.apply(&keys.to_string())?;
         shop.run("campaign start", &[name])?;
-        wait_until("the tasks are assigned", || {
-            let found = shop.run("task list", &[])?["total"].take();
-            Ok((found == total).then_some(()).ok_or(found.to_string()))
+        wait_for_value("the tasks are assigned", total, || {
+            Ok(shop.run("task list", &[])?["total"].take())
         })?;
     }
     assert_eq!(shop.run("count offered", &[])?["count"], others);

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use reqwest::{header::LOCATION, redirect::Policy};
 use serde_json::{Value, json};
 use tagma_core::time::print_timestamp;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{wait_for_value, wait_until};
 
 use super::shop::{Shop, items, phone, text};
 
@@ -217,9 +217,8 @@ fn an_empty_pool_holds_the_offer_until_codes_are_added(shop: &Shop) -> Result<()
 
 fn people_finish_the_version_that_they_entered(shop: &Shop) -> Result<()> {
     shop.apply(&JOURNEY.replace("timeout: 2d", "timeout: 1s"))?;
-    wait_until("the edit is a new version", || {
-        let version = shop.run("campaign show no_show", &[])?["version"].take();
-        Ok((version == 2).then_some(()).ok_or(version.to_string()))
+    wait_for_value("the edit is a new version", 2, || {
+        Ok(shop.run("campaign show no_show", &[])?["version"].take())
     })?;
     load(shop, "bookings", &[(3, 4), (4, 5)])?;
     shop.wait_for_messages(4)?;

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use serde_json::{Value, json};
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::wait_for_value;
 
 use super::shop::{Shop, phone};
 
@@ -124,9 +124,8 @@ fn a_key_or_an_owner_that_is_always_empty_stops_the_launch() -> Result<()> {
     shop.order(&[1], 7)?;
     shop.fails("campaign start c", &[], "has a value in tag `owner`")?;
     shop.run("tag set owner ann --person member_no:M0", &[])?;
-    wait_until("the owner is served", || {
-        let count = shop.run("count", &["owner IS NOT NULL"])?["count"].take();
-        Ok((count == 1).then_some(()).ok_or(count.to_string()))
+    wait_for_value("the owner is served", 1, || {
+        Ok(shop.run("count", &["owner IS NOT NULL"])?["count"].take())
     })?;
     shop.run("campaign start c", &[]).map(drop)
 }

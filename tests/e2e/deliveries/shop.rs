@@ -7,7 +7,7 @@ use std::fs;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_fake_channels::webhook::{SECRET, Webhook};
-use tagma_tests::harness::{Client, Cluster, Flags, Server, free_address, wait_until};
+use tagma_tests::harness::{Client, Cluster, Flags, Server, free_address, wait_until, write_file};
 use tempfile::TempDir;
 
 const DOCUMENTS: &str = "
@@ -120,9 +120,7 @@ impl Shop {
 
     /// Writes a file, which channels may also use as a secret, and returns its path.
     pub(crate) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.files.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        write_file(self.files.path(), name, text)
     }
 
     pub(crate) fn apply(&self, documents: &str) -> Result<Value> {

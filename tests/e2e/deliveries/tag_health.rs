@@ -87,7 +87,7 @@ fn health(shop: &Shop, flags: &[&str]) -> Result<BTreeMap<String, Value>> {
 
 /// Checks the error of a command that prints its result before it fails.
 fn reports_and_fails(shop: &Shop, words: &str, expected: &str) -> Result<()> {
-    let outcome = shop.client.ask(&Vec::from_iter(words.split(' ')));
+    let outcome = shop.client.run(words);
     let error = outcome.err().context("the command succeeded")?;
     assert!(error.to_string().contains(expected), "{error}");
     Ok(())

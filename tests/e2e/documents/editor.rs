@@ -15,6 +15,7 @@ use tagma_proto::{
         segment::v1::ReadAt,
     },
 };
+use tagma_tests::harness::request_with_token;
 use tonic::{Code, Request, Status};
 
 pub(crate) struct Editor {
@@ -61,12 +62,7 @@ impl Editor {
     }
 
     fn request<T>(&self, message: T) -> Result<Request<T>> {
-        let mut request = Request::new(message);
-        if let Some(token) = &self.token {
-            let bearer = format!("Bearer {token}").parse()?;
-            request.metadata_mut().insert("authorization", bearer);
-        }
-        Ok(request)
+        request_with_token(self.token.as_deref(), message)
     }
 
     fn documents(&self) -> DocumentServiceClient {

@@ -126,13 +126,13 @@ async fn check_views(editor: &Editor) -> Result<()> {
 async fn check_pruning(orders: &Orders) -> Result<()> {
     let editor = &orders.editor;
     let extra = "segment: old\nexpr: 'TRUE'\n---\nview: old\nsql: SELECT 1\n";
-    orders.ask(&["apply", "-f", &orders.file("extra.yaml", extra)?])?;
+    orders.server.apply(extra)?;
     let sql = json!({"tag": "twice", "kind": "int",
                      "sql": "SELECT oneid, number * 2 AS value FROM people"});
     editor.save(&sql, 0).await?;
 
     let tables = DEFINITIONS.split("---\ntag:").next().unwrap_or_default();
-    let tables = orders.file("tables.yaml", tables)?;
+    let tables = orders.server.file("tables.yaml", tables)?;
     for command in ["plan", "apply"] {
         let client = orders.server.client();
         let refused = client
@@ -143,7 +143,7 @@ async fn check_pruning(orders: &Orders) -> Result<()> {
             assert!(refused.contains(&problem), "{refused}");
         }
     }
-    let all = orders.file("all.yaml", DEFINITIONS)?;
+    let all = orders.server.file("all.yaml", DEFINITIONS)?;
     orders.ask(&["apply", "--prune", "-f", &all])?;
     assert_eq!(editor.names("segment").await?, ["small"]);
     assert_eq!(editor.names("tag").await?, ["number", "twice"]);
@@ -155,7 +155,7 @@ async fn check_pruning(orders: &Orders) -> Result<()> {
 async fn check_takeover(orders: &Orders) -> Result<()> {
     let before = orders.editor.list("", &[]).await?;
     let yaml: Vec<&str> = before.iter().map(|one| one.yaml.as_str()).collect();
-    let path = orders.file("exported.yaml", &yaml.join("---\n"))?;
+    let path = orders.server.file("exported.yaml", &yaml.join("---\n"))?;
     let plan = orders.ask(&["plan", "-f", &path])?;
     let changes = plan["changes"].as_array().into_iter().flatten();
     let keys = changes.flat_map(|change| change["keys"].as_array().into_iter().flatten());
@@ -169,7 +169,7 @@ async fn check_takeover(orders: &Orders) -> Result<()> {
         "apply",
         "--prune",
         "-f",
-        &orders.file("all.yaml", DEFINITIONS)?,
+        &orders.server.file("all.yaml", DEFINITIONS)?,
     ])?;
     assert_eq!(
         orders.editor.names("").await?,

@@ -288,7 +288,7 @@ async fn previewed(orders: &Orders, tag: &Value) -> Result<(String, Expected)> {
 
 /// The published values of a tag by the person's number.
 fn published(orders: &Orders, tag: &str) -> Result<Expected> {
-    let (path, with) = (orders.file("out.csv", "")?, format!("number,{tag}"));
+    let (path, with) = (orders.server.file("out.csv", "")?, format!("number,{tag}"));
     let export = ["members", "TRUE", "--overwrite", "--out", &path];
     orders.ask(&[&export[..], &["--with", &with]].concat())?;
     let text = fs::read_to_string(&path)?;
@@ -433,8 +433,7 @@ async fn an_aggregate_can_be_live() -> Result<()> {
     orders.ask(&["tag", "run", &names[0], &names[1], &names[2]])?;
     let rows = "customer,at,action,amount,order\nc1,2026-01-01,gift,1.50,7\n\
                 c1,2026-01-02,gift,2.25,3\n";
-    let path = orders.file("gifts.csv", rows)?;
-    orders.ask(&["load", &path, "--table", "orders"])?;
+    orders.server.load("orders", "gifts.csv", rows)?;
     let followed = "gift_count = 2 AND gift_sum = 3.75 AND gift_max = 7";
     assert_eq!(orders.server.client().count(followed)?, 1);
     Ok(())

@@ -1,6 +1,6 @@
 //! A server with generated orders, which are also the input of the expected values.
 
-use std::{fmt::Write, fs};
+use std::fmt::Write;
 
 use anyhow::Result;
 use chrono::{DateTime, NaiveDate, TimeDelta, Utc};
@@ -110,10 +110,9 @@ impl Orders {
             editor,
             people,
         };
-        started.ask(&["apply", "-f", &started.file("all.yaml", DEFINITIONS)?])?;
+        started.server.apply(DEFINITIONS)?;
         for (table, rows) in [("profile", profile), ("orders", orders)] {
-            let path = started.file(&format!("{table}.csv"), &rows)?;
-            started.ask(&["load", &path, "--table", table])?;
+            started.server.load(table, &format!("{table}.csv"), &rows)?;
         }
         started.ask(&["tag", "run"])?;
         Ok(started)
@@ -121,12 +120,5 @@ impl Orders {
 
     pub(super) fn ask(&self, arguments: &[&str]) -> Result<Value> {
         self.server.client().ask(arguments)
-    }
-
-    /// Writes a file and returns its path.
-    pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
     }
 }

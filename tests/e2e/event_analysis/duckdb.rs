@@ -11,7 +11,7 @@ use tagma_tests::{
     harness::{Client, Peer, Server},
 };
 
-use super::{list, load, series, write};
+use super::{list, load, series};
 
 const QUERIES: usize = 300;
 const PEOPLE: u32 = 400;
@@ -194,12 +194,7 @@ fn random_rows(random: &mut StdRng, numbers: std::ops::Range<u32>) -> Result<Str
 
 /// Loads the same files into both systems. A later file of orders corrects a third of them.
 fn fill(server: &Server, peer: &mut Peer, random: &mut StdRng) -> Result<()> {
-    let definitions = write(
-        server,
-        "shop.yaml",
-        &DEFINITIONS.replace("COLUMNS", COLUMNS),
-    )?;
-    server.client().ask(&["apply", "-f", &definitions])?;
+    server.apply(&DEFINITIONS.replace("COLUMNS", COLUMNS))?;
     let (mut members, mut stores) = (
         "id,city,vip,visits\n".to_owned(),
         "store,region\n".to_owned(),
@@ -228,7 +223,7 @@ fn fill(server: &Server, peer: &mut Peer, random: &mut StdRng) -> Result<()> {
     ];
     for (table, text) in files {
         load(server, table, &text)?;
-        let file = write(server, "peer.csv", &text)?;
+        let file = server.file("peer.csv", &text)?;
         let rows = format!("read_csv('{file}', header = true, all_varchar = true, quote = '\"')");
         if table == "orders" {
             peer.ask(&format!(

@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Client, Server};
 
-use super::{list, load, series, write};
+use super::{list, load, series};
 
 const DEFINITIONS: &str = "
 {identifier: id, normalize: trim}
@@ -155,7 +155,7 @@ fn metrics_count_orders_once_and_compare_equal_spans() -> Result<()> {
     ] {
         let server = Server::start_with(&flags)?;
         let client = server.client();
-        client.ask(&["apply", "-f", &write(&server, "shop.yaml", DEFINITIONS)?])?;
+        server.apply(DEFINITIONS)?;
         load(&server, "lines", LINES)?;
         load(&server, "web", WEB)?;
         load(
@@ -178,16 +178,9 @@ fn metrics_count_orders_once_and_compare_equal_spans() -> Result<()> {
             ("--split=occurrence", "identify single people or rows"),
             ("--table=lines", "rows are selected from `lines`"),
         ] {
-            let message = client
-                .refused(&["events", "--metric=food_share", flag])?
-                .message;
-            assert!(message.contains(problem), "{flag}: {message}");
+            client.fails_with(&["events", "--metric=food_share", flag], problem)?;
         }
-        let view = write(
-            &server,
-            "view.yaml",
-            "{view: v, events: {metrics: [absent]}}",
-        )?;
+        let view = server.file("view.yaml", "{view: v, events: {metrics: [absent]}}")?;
         assert!(
             client
                 .refused(&["apply", "-f", &view])?

@@ -5,8 +5,6 @@ mod metrics;
 mod purchases;
 pub(crate) mod result_rows;
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Client, Server};
@@ -41,14 +39,8 @@ c,6,2026-03-31 23:59:59,,-0.05
 c,7,2026-04-01 00:00:00,north,9.00
 ";
 
-fn write(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.display().to_string())
-}
-
 fn load(server: &Server, table: &str, text: &str) -> Result<Value> {
-    let file = write(server, &format!("{table}-{}.csv", text.len()), text)?;
+    let file = server.file(&format!("{table}-{}.csv", text.len()), text)?;
     // Some rows have a status that is in no class.
     server
         .client()
@@ -139,7 +131,7 @@ fn check_measures(client: &Client) -> Result<()> {
     // A date is the same day in every time zone.
     let joined = "events --table=members --time=joined --from=2026-01-31 --to=2026-01-31 \
                   --timezone=Pacific/Pago_Pago";
-    let joined = client.ask(&Vec::from_iter(joined.split(' ')))?;
+    let joined = client.run(joined)?;
     assert_eq!(joined["all"]["current"]["total"]["value"], "1");
     Ok(())
 }
@@ -148,7 +140,7 @@ fn check_measures(client: &Client) -> Result<()> {
 fn totals_are_exact_and_follow_corrections_and_merges() -> Result<()> {
     let server = Server::start_with(&["--shards", "3"])?;
     let client = server.client();
-    client.ask(&["apply", "-f", &write(&server, "shop.yaml", DEFINITIONS)?])?;
+    server.apply(DEFINITIONS)?;
     load(&server, "orders", ORDERS)?;
     load(&server, "stores", "store,region\nnorth,eu\nsouth,eu\n")?;
     let members = "id,joined,vip\na,2026-01-31,true\nb,2026-02-01,false\n";
@@ -175,8 +167,7 @@ fn totals_are_exact_and_follow_corrections_and_merges() -> Result<()> {
         ("--from=2020-01-01", "more than 400 periods"),
         ("--to=2026-02-30", "is not a date"),
     ] {
-        let message = client.refused(&["events", "--table=orders", flag])?.message;
-        assert!(message.contains(problem), "{flag}: {message}");
+        client.fails_with(&["events", "--table=orders", flag], problem)?;
     }
     Ok(())
 }

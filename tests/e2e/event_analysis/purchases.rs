@@ -12,8 +12,8 @@ use tagma_tests::{
     harness::{Peer, Server, wait_until},
 };
 
+use super::load;
 use super::result_rows::{compare, extract, normalized};
-use super::{load, write};
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/purchases");
 const PEOPLE: u32 = 150;
@@ -109,7 +109,7 @@ fn add_order(
 impl Comparison<'_> {
     fn load(&mut self, table: &str, text: &str) -> Result<()> {
         load(&self.server, table, text)?;
-        let file = write(&self.server, "peer.csv", text)?;
+        let file = self.server.file("peer.csv", text)?;
         let rows = format!("read_csv('{file}', header = true, all_varchar = true)");
         self.peer.ask(&format!(
             "INSERT OR REPLACE INTO {table} SELECT * FROM {rows}"

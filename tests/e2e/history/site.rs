@@ -88,7 +88,7 @@ impl Site {
             rng: StdRng::seed_from_u64(shards),
         };
         site.load(40, 80)?;
-        site.ask(&["apply", "-f", &site.file("tags.yaml", DEFINITIONS)?])?;
+        site.server.apply(DEFINITIONS)?;
         Ok(site)
     }
 
@@ -97,15 +97,7 @@ impl Site {
     }
 
     pub(super) fn rejects(&self, arguments: &[&str], expected: &str) -> Result<()> {
-        let message = self.server.client().refused(arguments)?.message;
-        assert!(message.contains(expected), "{arguments:?}: {message}");
-        Ok(())
-    }
-
-    pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        self.server.client().fails_with(arguments, expected)
     }
 
     /// Loads events of the next hour. They are out of order, and many have equal times.
@@ -125,7 +117,7 @@ impl Site {
             };
             loaded.push((member, vec![Value::Timestamp(at), text(event), text(page)]));
         }
-        let file = self.file("events.csv", &csv)?;
+        let file = self.server.file("events.csv", &csv)?;
         let mut arguments = vec!["load", &file];
         arguments.extend("--table events --id member --time at --event name --create".split(' '));
         self.ask(&arguments)?;
@@ -219,7 +211,7 @@ impl Site {
 
     /// The server's people for an expression.
     pub(super) fn members(&self, expr: &str) -> Result<BTreeSet<OneId>> {
-        let out = self.file("members.csv", "")?;
+        let out = self.server.file("members.csv", "")?;
         self.ask(&["members", expr, "--out", &out, "--overwrite"])?;
         let text = fs::read_to_string(out)?;
         text.lines()

@@ -113,7 +113,7 @@ fn check_errors(site: &Site) -> Result<()> {
     )?;
     let rule = "tag: t\nkind: int\nrules: [{when: \"segment('moved')\", value: 1}]";
     site.rejects(
-        &["apply", "-f", &site.file("rule.yaml", rule)?],
+        &["apply", "-f", &site.server.file("rule.yaml", rule)?],
         "to compute a tag",
     )
 }

@@ -22,7 +22,7 @@ fn recorded_days_survive_merges_redefinitions_and_a_restart() -> Result<()> {
         let documents = format!(
             "segment: s\nexpr: {expr}\n---\nsegment: broken\nexpr: at_version(stage, 99) IS NULL"
         );
-        site.ask(&["apply", "-f", &site.file("s.yaml", &documents)?])?;
+        site.server.apply(&documents)?;
         site.ask(&["trend", "record"])?;
         site.load(45, 60)?;
         site.merge()?;

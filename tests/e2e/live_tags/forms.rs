@@ -11,7 +11,7 @@ use serde_json::Value;
 use tagma_core::time::print_timestamp;
 use tagma_tests::harness::{Server, wait_until};
 
-use super::{SMALL, apply, is_live};
+use super::{SMALL, is_live};
 
 const HOUR: i64 = 60 * 60 * 1_000_000;
 const DAY: i64 = 24 * HOUR;
@@ -90,12 +90,12 @@ impl Shop {
         let start = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_micros())?;
         let zone = format!("Etc/GMT{:+}", start % DAY / HOUR - 12);
         let server = Server::start_with(&[&SMALL[..], &["--timezone", &zone]].concat())?;
-        apply(&server, "tables.yaml", TABLES)?;
+        server.apply(TABLES)?;
         Ok(Self { server, start })
     }
 
     fn ask(&self, words: &str) -> Result<Value> {
-        self.server.client().ask(&Vec::from_iter(words.split(' ')))
+        self.server.client().run(words)
     }
 
     fn count(&self, expr: &str) -> Result<u64> {
@@ -107,10 +107,7 @@ impl Shop {
     }
 
     fn load(&self, table: &str, text: &str) -> Result<()> {
-        let path = self.path("rows.csv");
-        fs::write(&path, text)?;
-        let load = ["load", &path, "--table", table];
-        self.server.client().ask(&load).map(drop)
+        self.server.load(table, "rows.csv", text).map(drop)
     }
 
     /// `order` is `who,id,item,amount`. Today's orders are later than every run of the test.
@@ -170,7 +167,7 @@ fn every_form_follows_rows_and_the_clock() -> Result<()> {
     let live = documents("live_", "live: true");
     let run = documents("run_", "refresh: manual");
     let all = [&live, &run, READERS].join("---\n");
-    apply(&shop.server, "tags.yaml", &all)?;
+    shop.server.apply(&all)?;
     for tag in ["live_stage", "class"] {
         is_live(shop.server.client(), tag)?;
     }
@@ -239,11 +236,9 @@ fn only_a_run_moves_the_clock(shop: &Shop) -> Result<()> {
 }
 
 fn a_new_version_of_an_input_is_followed(shop: &Shop) -> Result<()> {
-    let path = shop.path("gold.yaml");
     let gold = "tag: gold\nkind: bool\nlive: true\n\
                 rules: [{when: \"run_grade = 'gold'\", value: true}]\n";
-    fs::write(&path, gold)?;
-    shop.server.client().ask(&["apply", "-f", &path])?;
+    shop.server.apply(gold)?;
     is_live(shop.server.client(), "gold")?;
     shop.load("members", "who,grade\ndan,gold\n")?;
     assert_eq!(shop.count("gold")?, 1);
@@ -257,7 +252,6 @@ fn a_new_version_of_an_input_is_followed(shop: &Shop) -> Result<()> {
 }
 
 fn definitions_that_cannot_be_live_are_rejected(shop: &Shop) -> Result<()> {
-    let path = shop.path("wrong.yaml");
     for (document, reason) in [
         (
             "tag: t\nkind: int\nlive: true\n\
@@ -274,9 +268,10 @@ fn definitions_that_cannot_be_live_are_rejected(shop: &Shop) -> Result<()> {
             "live tag `gold` would read its own values",
         ),
     ] {
-        fs::write(&path, document)?;
-        let refused = shop.server.client().refused(&["apply", "-f", &path])?;
-        assert!(refused.message.contains(reason), "{refused:?}");
+        let path = shop.server.file("wrong.yaml", document)?;
+        shop.server
+            .client()
+            .fails_with(&["apply", "-f", &path], reason)?;
     }
     Ok(())
 }
@@ -284,7 +279,7 @@ fn definitions_that_cannot_be_live_are_rejected(shop: &Shop) -> Result<()> {
 fn a_schedule_ticks(shop: &Shop) -> Result<()> {
     let clock = "tag: clock\nkind: timestamp\nlive: true\nschedule: '* * * * * *'\n\
                  sql: SELECT oneid, now() AS value FROM people\n";
-    apply(&shop.server, "clock.yaml", clock)?;
+    shop.server.apply(clock)?;
     is_live(shop.server.client(), "clock")?;
     let first = shop.now_of("clock")?;
     assert!(first.contains(".999999"), "{first}");

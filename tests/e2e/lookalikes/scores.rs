@@ -68,7 +68,7 @@ impl Shop {
             )?;
         }
         let flags = "load --table customers --kind attributes --id id --create";
-        shop.ask(flags, &shop.file("customers.csv", &csv)?)?;
+        shop.ask(flags, &shop.server.file("customers.csv", &csv)?)?;
         shop.apply(DEFINITIONS)?;
         shop.ask("tag", "run")?;
         Ok(shop)
@@ -79,14 +79,8 @@ impl Shop {
         self.server.client().ask(&arguments)
     }
 
-    fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    }
-
     fn apply(&self, documents: &str) -> Result<Value> {
-        self.ask("apply -f", &self.file("tags.yaml", documents)?)
+        self.server.apply(documents)
     }
 
     fn members(&self, expr: &str, score: &str) -> Result<Vec<Member>> {

@@ -1,6 +1,6 @@
 //! Predictions from orders that are not completed yet, and from visitors who expire.
 
-use std::{fmt::Write, fs};
+use std::fmt::Write;
 
 use anyhow::Result;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
@@ -43,7 +43,7 @@ fn orders() -> Result<String> {
 #[test]
 fn the_latest_buyers_are_scored_and_only_unexpired_visits_are_examples() -> Result<()> {
     let server = Server::start_with(&["--shards", "2", "--timezone", "UTC"])?;
-    let ask = |command: &str| server.client().ask(&Vec::from_iter(command.split(' ')));
+    let ask = |command: &str| server.client().run(command);
     // The cutoff of 70 days ago is given up. That of 63 days ago leaves visits 16 of the 80 days.
     // These visits precede the cutoff of validation.
     let [recent, old] = [16, 17].map(|age| print_date(TODAY - 21 - age));
@@ -53,9 +53,8 @@ fn the_latest_buyers_are_scored_and_only_unexpired_visits_are_examples() -> Resu
         ("load --table orders", "orders.csv", orders()?),
         ("load --table views", "views.csv", views),
     ] {
-        let path = server.folder().join(name);
-        fs::write(&path, text)?;
-        ask(&format!("{command} {}", path.display()))?;
+        let path = server.file(name, &text)?;
+        ask(&format!("{command} {path}"))?;
     }
     ask("max-age set --anonymous 80d --anonymous-types device --yes")?;
     let today = print_date(TODAY);

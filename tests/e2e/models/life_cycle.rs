@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, fmt::Write};
 use anyhow::{Context, Result};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::{Value, json};
-use tagma_tests::harness::wait_until;
 
 use super::shop::{Later, PEOPLE, Shop, has_app};
 
@@ -183,7 +182,8 @@ fn noise_is_not_published_and_harms_no_other_tag(shop: &Shop) -> Result<()> {
             "table `level` does not exist",
         ),
     ] {
-        let path = shop.file("bad.yaml", &format!("{{tag: bad, predict: {{{form}}}}}"))?;
+        let document = format!("{{tag: bad, predict: {{{form}}}}}");
+        let path = shop.server.file("bad.yaml", &document)?;
         let message = shop.refused(&format!("apply -f {path}"))?;
         assert!(message.contains(problem), "{message}");
     }
@@ -227,10 +227,8 @@ fn refusing_and_erased_people_are_left_out(shop: &Shop) -> Result<()> {
     let (people, before) = (client.count(scored)?, number(&customers()?));
     shop.ask("privacy refuse personalization id:p5")?;
     shop.ask("privacy erase id:p10 --yes --purge")?;
-    wait_until("the published scores are removed", || {
-        let found = client.count(scored)?;
-        Ok((found == people - 2).then_some(()).ok_or(found.to_string()))
-    })?;
+    // The published scores are removed.
+    client.wait_for_count(scored, people - 2)?;
     assert!(
         shop.refused("tag explain will_buy id:p5")?
             .contains("refuses")
@@ -303,10 +301,7 @@ fn a_campaign_is_an_experiment(shop: &Shop) -> Result<()> {
     let has = |events: &str| {
         format!("EXISTS (SELECT 1 FROM delivery_outcomes WHERE event IN ({events}))")
     };
-    wait_until("all people have entered", || {
-        let found = client.count(&format!("NOT {}", has("'entered', 'held_out'")))?;
-        Ok((found == 0).then_some(()).ok_or(found.to_string()))
-    })?;
+    client.wait_for_count(&format!("NOT {}", has("'entered', 'held_out'")), 0)?;
     let run = shop.ask("tag run")?["failures"].to_string();
     assert!(
         run.contains("the horizon of the experiment has not passed"),
@@ -314,7 +309,7 @@ fn a_campaign_is_an_experiment(shop: &Shop) -> Result<()> {
     );
     let sql = "SELECT n FROM people WHERE oneid IN \
                (SELECT oneid FROM delivery_outcomes WHERE event = 'entered')";
-    let rows = client.ask(&["sql", sql])?["rows"].take();
+    let rows = client.rows(sql)?;
     let treated = rows.as_array().context("no rows")?.iter();
     let treated = Vec::from_iter(treated.filter_map(|row| row["n"].as_u64()));
     let mut csv = "id,at\n".to_owned();

@@ -203,24 +203,17 @@ impl Shop {
         Ok(self.server.client().refused(&words)?.message)
     }
 
-    pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    }
-
     pub(super) fn apply(&self, documents: &str) -> Result<Value> {
-        self.ask(&format!("apply -f {}", self.file("tags.yaml", documents)?))
+        self.server.apply(documents)
     }
 
     pub(super) fn load(&self, table: &str, csv: &str) -> Result<()> {
-        let path = self.file("rows.csv", csv)?;
-        self.ask(&format!("load {path} --table {table}")).map(drop)
+        self.server.load(table, "rows.csv", csv).map(drop)
     }
 
     /// The values of a tag as text, by the number of the person.
     pub(super) fn values(&self, tag: &str) -> Result<BTreeMap<u64, String>> {
-        let path = self.file("values.csv", "")?;
+        let path = self.server.file("values.csv", "")?;
         fs::remove_file(&path)?;
         self.ask(&format!("members TRUE --with n,{tag} --out {path}"))?;
         let mut values = BTreeMap::new();

@@ -57,8 +57,7 @@ fn lists_hold_whoever_their_entries_mean() -> Result<()> {
 
 impl Life {
     fn run(&mut self) -> Result<()> {
-        let path = self.file("tables.yaml", &tables(&TYPES.map(|name| (name, ""))))?;
-        self.server.client().ask(&["apply", "-f", &path])?;
+        self.server.apply(&tables(&TYPES.map(|name| (name, ""))))?;
         self.load()?;
         for step in 0..STEPS {
             self.step().with_context(|| format!("step {step}"))?;
@@ -123,9 +122,8 @@ impl Life {
             self.oracle.record(self.next_row, &ids);
             self.next_row += 1;
         }
-        let path = self.file(&format!("{}.csv", self.next_row), &text)?;
-        let client = self.server.client();
-        client.ask(&["load", &path, "--table", "orders"])?;
+        self.server
+            .load("orders", &format!("{}.csv", self.next_row), &text)?;
         Ok(())
     }
 
@@ -206,11 +204,5 @@ impl Life {
         let text = fs::read_to_string(&path)?;
         let oneids = text.lines().skip(1).map(str::parse);
         Ok(oneids.collect::<Result<_, _>>()?)
-    }
-
-    fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
     }
 }

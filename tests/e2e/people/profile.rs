@@ -1,6 +1,6 @@
 //! All that is known of one person, at one index, and what templates show of it.
 
-use std::{fs, process::Command};
+use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -61,23 +61,14 @@ const VISITS: [&str; 2] = [
 
 fn start() -> Result<Server> {
     let server = Server::start()?;
-    apply(&server, "definitions.yaml", DEFINITIONS)?;
+    server.apply(DEFINITIONS)?;
     let client = server.client();
     for (number, rows) in VISITS.iter().enumerate() {
-        let path = server.folder().join(format!("visits-{number}.csv"));
-        fs::write(&path, format!("phone,card,at,shop,amount\n{rows}"))?;
-        client.ask(&["load", &path.to_string_lossy(), "--table", "visits"])?;
+        let text = format!("phone,card,at,shop,amount\n{rows}");
+        server.load("visits", &format!("visits-{number}.csv"), &text)?;
     }
     client.ask(&["tag", "run"])?;
     Ok(server)
-}
-
-fn apply(server: &Server, name: &str, text: &str) -> Result<()> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    let client = server.client();
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
-    Ok(())
 }
 
 /// The shops of the newest rows.
@@ -110,7 +101,7 @@ fn a_profile_is_what_was_known_at_one_index() -> Result<()> {
     ensure!(rich["failed_segments"][0]["name"] == "huge", "{rich}");
 
     let index = profile["index"].to_string();
-    apply(&server, "more.yaml", "segment: all\nexpr: TRUE\n")?;
+    server.apply("segment: all\nexpr: TRUE\n")?;
     let before = client.ask(&["profile", "phone:p1", "--at", &index])?;
     ensure!(names(&before) == Some(2), "{before}");
     let nobody = client.refused(&["profile", "phone:p3"])?;
@@ -118,8 +109,9 @@ fn a_profile_is_what_was_known_at_one_index() -> Result<()> {
     // An unused ordinal, and a shard that does not exist and must not be waited for.
     for oneid in [(1_i64 << 32) + 999, 99 << 32] {
         let person = format!("oneid:{oneid}");
-        let nobody = client.with_timeout("12s").refused(&["profile", &person])?;
-        ensure!(nobody.message.contains("no person has OneID"), "{nobody:?}");
+        client
+            .with_timeout("12s")
+            .fails_with(&["profile", &person], "no person has OneID")?;
     }
     Ok(())
 }
@@ -142,10 +134,8 @@ fn a_profile_without_a_template_names_the_tables_that_it_omits() -> Result<()> {
     let complete = notes(&server)?;
     ensure!(!complete.contains("tables are shown"), "{complete}");
 
-    apply(&server, "tables.yaml", OTHER_TABLES)?;
-    let path = server.folder().join("orders.csv");
-    fs::write(&path, "phone,number\np1,n1\np2,n2\n")?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])?;
+    server.apply(OTHER_TABLES)?;
+    server.load("orders", "orders.csv", "phone,number\np1,n1\np2,n2\n")?;
     let partial = notes(&server)?;
     let expected = "only `events` tables are shown, not `orders`, `members`.";
     ensure!(partial.contains(expected), "{partial}");
@@ -155,7 +145,7 @@ fn a_profile_without_a_template_names_the_tables_that_it_omits() -> Result<()> {
     ensure!(found["rows"].as_array().map(Vec::len) == Some(1), "{found}");
     ensure!(found["rows"][0]["number"] == "n1", "{found}");
 
-    apply(&server, "templates.yaml", TEMPLATES)?;
+    server.apply(TEMPLATES)?;
     let chosen = notes(&server)?;
     ensure!(!chosen.contains("tables are shown"), "{chosen}");
     Ok(())
@@ -165,7 +155,7 @@ fn a_profile_without_a_template_names_the_tables_that_it_omits() -> Result<()> {
 fn the_first_template_that_fits_says_what_is_shown() -> Result<()> {
     let server = start()?;
     let client = server.client();
-    apply(&server, "templates.yaml", TEMPLATES)?;
+    server.apply(TEMPLATES)?;
     let rich = client.ask(&["profile", "phone:p2"])?;
     ensure!(rich["template"] == "rich", "{rich}");
     ensure!(rich["tables"] == json!([]), "{rich}");
@@ -175,21 +165,17 @@ fn the_first_template_that_fits_says_what_is_shown() -> Result<()> {
     ensure!(other["segments"] == json!([]), "{other}");
     let chosen = client.ask(&["profile", "phone:p1", "--template", "rich"])?;
     ensure!(chosen["sections"][0]["heading"] == "Value", "{chosen}");
-    let unknown = client.refused(&["profile", "phone:p1", "--template", "rihc"])?;
-    ensure!(unknown.message.contains("`rich`"), "{unknown:?}");
+    client.fails_with(&["profile", "phone:p1", "--template", "rihc"], "`rich`")?;
 
-    let used = client.refused(&["segment", "delete", "buyers"])?;
-    ensure!(used.message.contains("template rich"), "{used:?}");
+    client.fails_with(&["segment", "delete", "buyers"], "template rich")?;
     client.ask(&["template", "delete", "rich"])?;
     client.ask(&["segment", "delete", "buyers"])?;
     let left = client.ask(&["template", "list"])?;
     ensure!(left["templates"][0]["name"] == "everybody", "{left}");
-    let path = server.folder().join("wrong.yaml");
-    fs::write(
-        &path,
+    let path = server.file(
+        "wrong.yaml",
         "template: t\nsections: [{heading: a, tags: [spend]}]\n",
     )?;
-    let wrong = client.refused(&["apply", "-f", &path.to_string_lossy()])?;
-    ensure!(wrong.message.contains("did you mean `spent`"), "{wrong:?}");
+    client.fails_with(&["apply", "-f", &path], "did you mean `spent`")?;
     Ok(())
 }

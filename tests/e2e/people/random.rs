@@ -2,7 +2,6 @@
 //! between; some words are still on their way when the next step is taken.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::thread::{self, JoinHandle};
 
 use anyhow::{Context, Result, anyhow, ensure};
@@ -11,7 +10,7 @@ use rand::seq::IteratorRandom;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 use tagma_tests::findings::{command, test_seed};
-use tagma_tests::harness::{Client, Cluster, Flags, Refused, wait_until};
+use tagma_tests::harness::{Client, Cluster, Flags, Refused, wait_until, write_file};
 
 use super::oracle::{Act, Id, Oracle};
 use super::rows::{Row, Worker};
@@ -102,9 +101,7 @@ impl Life {
     fn file(&mut self, extension: &str, text: &str) -> Result<String> {
         self.files += 1;
         let name = format!("{}.{extension}", self.files);
-        let path = self.cluster.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        write_file(self.cluster.folder(), &name, text)
     }
 
     fn step(&mut self) -> Result<()> {

@@ -2,7 +2,6 @@
 //! one of a person's accounts keeps the others.
 
 use std::{
-    fs,
     ops::Range,
     time::{Duration, Instant},
 };
@@ -12,7 +11,7 @@ use rand::{RngExt, SeedableRng, rngs::StdRng, seq::SliceRandom};
 use serde_json::{Value, json};
 use tagma_tests::{
     findings::{command, test_seed},
-    harness::{Server, has_crash_points, wait_until},
+    harness::{Server, has_crash_points, wait_for_ok},
 };
 
 /// Independent random histories on one server.
@@ -39,14 +38,13 @@ columns: {level: text, city: text}
 const VISITS: &str = "member,phone,device,truth";
 
 fn ask(server: &Server, command: &str) -> Result<Value> {
-    server.client().ask(&Vec::from_iter(command.split(' ')))
+    server.client().run(command)
 }
 
 /// Runs a command whose last argument is a file with this text.
 fn with_file(server: &Server, command: &str, name: &str, text: &str) -> Result<Value> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    ask(server, &format!("{command} {}", path.display()))
+    let path = server.file(name, text)?;
+    ask(server, &format!("{command} {path}"))
 }
 
 fn load(server: &Server, target: &str, header: &str, rows: &str) -> Result<Value> {
@@ -64,14 +62,9 @@ fn start() -> Result<Server> {
     Ok(server)
 }
 
-fn select(server: &Server, sql: &str) -> Result<Value> {
-    Ok(server.client().ask(&["sql", sql])?["rows"].take())
-}
-
 /// Checks that each member is one person, who has all of their rows and no others.
 fn check(server: &Server, rows: &[String]) -> Result<()> {
-    let found = select(
-        server,
+    let found = server.client().rows(
         "SELECT min(truth) AS a, max(truth) AS b, count(*) AS n FROM visits GROUP BY oneid \
          ORDER BY a",
     )?;
@@ -161,9 +154,7 @@ fn the_leader_completes_an_interrupted_unmerge() -> Result<()> {
     server.process().wait()?;
     server.restart()?;
     let rows = rows.map(str::to_owned);
-    wait_until("each member has their own rows", || {
-        Ok(check(&server, &rows).map_err(|error| error.to_string()))
-    })
+    wait_for_ok("each member has their own rows", || check(&server, &rows))
 }
 
 #[test]
@@ -224,7 +215,9 @@ fn a_repair_gives_a_digest_to_the_owner_of_its_plain_value() -> Result<()> {
     ] {
         assert_eq!(ask(&server, command)?["pairs"][0]["state"], state);
         assert_eq!(
-            select(&server, "SELECT oneid FROM market ORDER BY n")?,
+            server
+                .client()
+                .rows("SELECT oneid FROM market ORDER BY n")?,
             json!([{"oneid": people["oneid"]}, {"oneid": people[owner]}])
         );
     }
@@ -264,7 +257,7 @@ fn deleting_an_account_removes_only_what_it_supplied() -> Result<()> {
         "\nspare,p2,basic,".repeat(20_000)
     );
     load(&server, "accounts", "member,phone,level,city", &rows)?;
-    let values = || select(&server, "SELECT level, city FROM accounts");
+    let values = || server.client().rows("SELECT level, city FROM accounts");
     assert_eq!(values()?, json!([{"level": "basic", "city": "Rome"}]));
     load(&server, "accounts --delete", "member,phone", "spare,p1")?;
     assert_eq!(values()?, json!([{"level": "gold", "city": null}]));

@@ -1,10 +1,12 @@
 //! TLS, passwords, tokens and the connection limit.
 
-use std::{fs, net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, sync::Arc};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Authority, Client as Tagma, Server, free_address, wait_until};
+use tagma_tests::harness::{
+    Authority, Client as Tagma, Server, free_address, wait_for_value, wait_until, write_file,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -41,9 +43,8 @@ impl Secured {
         let ca = Authority::new(files.path(), "ca")?;
         let mut flags = ca.issue("server")?.client_port_flags();
         for (name, secret) in [("password", PASSWORD), ("token", ADMIN_TOKEN)] {
-            let path = files.path().join(name);
-            fs::write(&path, secret)?;
-            flags.push(format!("--admin-{name}-file={}", path.display()));
+            let path = write_file(files.path(), name, secret)?;
+            flags.push(format!("--admin-{name}-file={path}"));
         }
         flags.push(format!("--postgres={address}"));
         flags.extend(["--auth", "--shards=1", "--postgres-connections=2"].map(String::from));
@@ -95,9 +96,8 @@ impl Secured {
     }
 
     fn wait_for_connections(&self, expected: f64) -> Result<()> {
-        wait_until("connections close", || {
-            let open = self.server.metric("tagma_postgres_connections")?;
-            Ok((open == expected).then_some(()).ok_or(open.to_string()))
+        wait_for_value("connections close", expected, || {
+            self.server.metric("tagma_postgres_connections")
         })
     }
 }

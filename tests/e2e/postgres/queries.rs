@@ -2,7 +2,6 @@
 
 use std::{
     fmt::Write as _,
-    fs,
     io::Write as _,
     net::SocketAddr,
     time::{Duration, UNIX_EPOCH},
@@ -35,11 +34,7 @@ fn table(more_columns: &str) -> String {
 }
 
 fn apply(server: &Server, documents: &str) -> Result<()> {
-    let file = server.folder().join("orders.yaml");
-    fs::write(&file, documents)?;
-    server
-        .client()
-        .ask(&["apply", "-f", &file.to_string_lossy()])?;
+    server.apply(documents)?;
     server
         .client()
         .ask(&["count", "TRUE", "--linearizable"])
@@ -47,9 +42,7 @@ fn apply(server: &Server, documents: &str) -> Result<()> {
 }
 
 fn load(server: &Server, numbers: std::ops::Range<u64>) -> Result<()> {
-    let file = server
-        .folder()
-        .join(format!("orders-{}.csv", numbers.start));
+    let name = format!("orders-{}.csv", numbers.start);
     let mut text = "customer,n,amount,ratio,paid,day,at,note\n".to_owned();
     for n in numbers {
         let (cents, ratio, paid) = (n % 100, n as f64 / 7.0, n % 3 == 0);
@@ -60,9 +53,7 @@ fn load(server: &Server, numbers: std::ops::Range<u64>) -> Result<()> {
             "c{customer},{n},-{n}.{cents:02},{ratio},{paid},2026-02-{day:02},{at},{note}"
         )?;
     }
-    fs::write(&file, text)?;
-    let arguments = ["load", &file.to_string_lossy(), "--table", "orders"];
-    server.client().ask(&arguments).map(drop)
+    server.load("orders", &name, &text).map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,5 @@
 //! A server with the PostgreSQL port, and a few orders that have a column of every type.
 
-use std::fs;
-
 use anyhow::Result;
 use tagma_tests::harness::{Server, free_address};
 
@@ -52,12 +50,8 @@ c@example.com,2026-03-15T18:45:00Z,300.00,hangzhou,2,4.0,2026-04-15
 pub(crate) fn start() -> Result<(Server, String)> {
     let address = free_address()?.to_string();
     let server = Server::start_with(&["--shards", "2", "--postgres", &address])?;
-    let path = |name: &str| server.folder().join(name).display().to_string();
-    fs::write(path("shop.yaml"), DEFINITIONS)?;
-    fs::write(path("orders.csv"), ORDERS)?;
-    let client = server.client();
-    client.ask(&["apply", "-f", &path("shop.yaml")])?;
-    client.ask(&["load", &path("orders.csv"), "--table", "orders"])?;
-    client.ask(&["tag", "run"])?;
+    server.apply(DEFINITIONS)?;
+    server.load("orders", "orders.csv", ORDERS)?;
+    server.client().ask(&["tag", "run"])?;
     Ok((server, address))
 }

@@ -73,9 +73,8 @@ impl Shop {
     }
 
     pub(super) fn apply(&self, documents: &str) -> Result<()> {
-        let file = self.server.folder().join("documents.yaml");
-        fs::write(&file, documents)?;
-        let arguments = ["apply", "-f", &file.display().to_string()];
+        let file = self.server.file("documents.yaml", documents)?;
+        let arguments = ["apply", "-f", &file];
         self.client.ask(&arguments).map(drop)
     }
 

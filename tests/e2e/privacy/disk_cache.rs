@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use hyper::Method;
-use tagma_tests::harness::{Cluster, Flags, wait_until};
+use tagma_tests::harness::{Cluster, Flags, wait_until, write_file};
 
 use super::decode::{find_markers, marker};
 use crate::bucket::BucketServer;
@@ -43,9 +43,8 @@ fn caches_serve_reads_hide_no_damage_and_keep_nothing_of_an_erased_person() -> R
 
 fn read_and_erase(cluster: &mut Cluster, bucket: &BucketServer) -> Result<()> {
     let client = cluster.client().clone();
-    let file = cluster.folder().join("definitions.yaml");
-    fs::write(&file, DEFINITIONS)?;
-    client.ask(&["apply", "-f", &file.to_string_lossy()])?;
+    let file = write_file(cluster.folder(), "definitions.yaml", DEFINITIONS)?;
+    client.ask(&["apply", "-f", &file])?;
     let mut rows = vec!["email,at,city,note".to_owned()];
     rows.push(format!(
         "p0@example.com,2026-01-01T00:00:00Z,{},{}",
@@ -53,9 +52,8 @@ fn read_and_erase(cluster: &mut Cluster, bucket: &BucketServer) -> Result<()> {
         marker("note")
     ));
     rows.extend((1..=40).map(|n| format!("p{n}@example.com,2026-01-01T00:00:00Z,Ulm,none")));
-    let file = cluster.folder().join("visits.csv");
-    fs::write(&file, rows.join("\n") + "\n")?;
-    client.ask(&["load", &file.to_string_lossy(), "--table", "visits"])?;
+    let file = write_file(cluster.folder(), "visits.csv", &(rows.join("\n") + "\n"))?;
+    client.ask(&["load", &file, "--table", "visits"])?;
     wait_until("a run is cached", || {
         let cached = cached_markers(cluster)?;
         Ok((cached == ["city", "note"])

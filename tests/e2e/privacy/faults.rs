@@ -1,18 +1,15 @@
 //! Kills during a purge's rewrite of tags and during expiry, replicas, and splits during expiry.
 
-use std::fs;
-
 use anyhow::{Result, ensure};
 use serde_json::json;
-use tagma_tests::harness::{Cluster, Flags, Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Cluster, Flags, Server, has_crash_points, wait_until, write_file};
 
 use super::{
     decode::find_markers,
     max_age::{
-        DEFINITIONS, FLAGS, VISITS, last_load, load, load_history, run, start, visit,
-        wait_for_removal,
+        DEFINITIONS, FLAGS, VISITS, last_load, load, load_history, start, visit, wait_for_removal,
     },
-    tag_values::{check_hidden, shop, wait_for_count},
+    tag_values::{check_hidden, shop},
 };
 use crate::cluster::held_twice;
 
@@ -51,7 +48,7 @@ fn kills_during_a_rewrite_lose_no_tag_value_and_leave_no_erased_one() -> Result<
     }
     server.restart()?;
     check_hidden(&server)?;
-    run(server.client(), "privacy purge --wait")?;
+    server.client().run("privacy purge --wait")?;
     assert_eq!(find_markers(server.folder())?, Default::default());
     check_hidden(&server)?;
     assert_eq!(server.client().count("at_version(n, 1) IS NOT NULL")?, 29);
@@ -76,11 +73,11 @@ fn kills_during_the_removal_of_expired_rows_change_no_answer() -> Result<()> {
         let mut server = start()?;
         let client = server.client().clone();
         let history = load_history(&client, server.folder())?;
-        run(&client, "tag run")?;
+        client.run("tag run")?;
         let limit = "max-age table visits 90d --yes";
         crash(&mut server, point, limit)?;
         server.restart()?;
-        run(&client, limit)?;
+        client.run(limit)?;
         wait_for_removal(&server, "old", "new")?;
         history.check_oracle(&client, seed * 1_000)?;
     }
@@ -103,16 +100,15 @@ fn replicas_hide_expired_rows_and_switch_to_the_rewritten_runs() -> Result<()> {
 
 fn expire_on_replicas(cluster: &mut Cluster) -> Result<()> {
     let (client, folder) = (cluster.client().clone(), cluster.folder().to_owned());
-    let path = folder.join("definitions.yaml");
-    fs::write(&path, DEFINITIONS)?;
+    let path = write_file(&folder, "definitions.yaml", DEFINITIONS)?;
     client.until_done(&["cluster", "replicate", "2"])?;
-    client.until_done(&["apply", "-f", &path.to_string_lossy()])?;
+    client.until_done(&["apply", "-f", &path])?;
     let history = load_history(&client, &folder)?;
     client.until_done(&["tag", "run"])?;
     held_twice(&client, &[1, 2])?;
-    run(&client, "max-age table visits 90d --yes")?;
+    client.run("max-age table visits 90d --yes")?;
     history.check_oracle(&client, 0)?;
-    run(&client, "trash purge visits")?;
+    client.run("trash purge visits")?;
     wait_until("no run has an expired value", || {
         let mut found = find_markers(&folder)?.remove("old").unwrap_or_default();
         // A coordinator's Raft log has the statistics of the load until its next snapshot.
@@ -134,7 +130,7 @@ fn a_split_during_the_expiry_of_anonymous_people_spares_the_known_ones() -> Resu
     let server = start()?;
     let client = server.client();
     let anonymous = "max-age set --anonymous-types device --anonymous 1s --yes";
-    run(client, anonymous)?;
+    client.run(anonymous)?;
     // The leader searches every second, while each round splits people in two ways.
     for round in 1..=8 {
         let (member, device) = (format!("m{round}"), format!("d{round}"));
@@ -146,15 +142,12 @@ fn a_split_during_the_expiry_of_anonymous_people_spares_the_known_ones() -> Resu
         load(&server, "visits", VISITS, &[visit("", &device, 1, 1_000)])?;
         let other = [visit(&format!("n{round}"), "", 1, 1)];
         load(&server, "visits", VISITS, &other)?;
-        run(
-            client,
-            &format!("identity merge member:{member} member:n{round}"),
-        )?;
-        run(client, &format!("load undo {link}"))?;
-        run(client, &format!("identity unmerge member:n{round}"))?;
+        client.run(&format!("identity merge member:{member} member:n{round}"))?;
+        client.run(&format!("load undo {link}"))?;
+        client.run(&format!("identity unmerge member:n{round}"))?;
     }
     // Exactly the devices that the undos have left alone expire, with their rows.
-    wait_for_count(&server, "TRUE", 16)?;
+    server.client().wait_for_count("TRUE", 16)?;
     let sql = "SELECT count(DISTINCT oneid) AS people, sum(amount) AS total FROM visits";
     let found = client.ask(&["sql", sql])?;
     ensure!(

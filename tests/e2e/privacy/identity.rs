@@ -2,9 +2,9 @@
 
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, words};
 
-use super::tag_values::{ask, file};
+use super::tag_values::ask;
 
 const RULES: &str = "
 {identifier: member, priority: 1, unique: true}
@@ -19,14 +19,13 @@ columns: {page: text}
 
 /// Loads rows of `member,device,page`, and returns the load's report.
 fn load(server: &Server, name: &str, rows: &str) -> Result<Value> {
-    let path = file(server, name, &format!("member,device,page\n{rows}"))?;
+    let path = server.file(name, &format!("member,device,page\n{rows}"))?;
     Ok(ask(server, &format!("load {path} --table visits"))?["loads"][0].take())
 }
 
 /// The error kind of a command that must fail.
 fn rejection(server: &Server, command: &str) -> Result<String> {
-    let words: Vec<&str> = command.split(' ').collect();
-    Ok(server.client().refused(&words)?.kind)
+    Ok(server.client().refused(&words(command))?.kind)
 }
 
 /// The pages of all visits, after checking that no person has the erased device `d1`.
@@ -43,8 +42,7 @@ fn stored(server: &Server) -> Result<String> {
 fn no_identity_operation_brings_an_erased_person_back() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
-    let rules = file(&server, "rules.yaml", RULES)?;
-    ask(&server, &format!("apply -f {rules}"))?;
+    server.apply(RULES)?;
     let first = load(&server, "1.csv", "ann,,p1\n,d1,p2\nbob,,p3\n,d2,p4\n")?;
     let before = first["index"].as_u64().context("no index")?;
     let oneid =
@@ -94,8 +92,7 @@ fn erasing_a_reassigned_identifier_spares_its_previous_owner() -> Result<()> {
     let outside = tempfile::tempdir()?;
     let place = outside.path().display();
     let server = Server::start()?;
-    let rules = file(&server, "rules.yaml", RULES)?;
-    ask(&server, &format!("apply -f {rules}"))?;
+    server.apply(RULES)?;
     load(&server, "1.csv", "ann,d1,p1\n,d2,p2\n")?;
     let backup = ask(&server, &format!("backup create {place}"))?["index"].take();
     load(&server, "2.csv", "cat,,p3\n")?;

@@ -1,11 +1,11 @@
 //! A shop in which one customer has a marker in every kind of data, and what the others must show.
 
-use std::{collections::BTreeSet, fmt::Write, fs};
+use std::{collections::BTreeSet, fmt::Write};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_core::schema::{TableKind, TagKind};
-use tagma_tests::harness::{Client, wait_until};
+use tagma_tests::harness::{Client, wait_until, write_file};
 use tempfile::TempDir;
 
 use super::{decode::marker, oracle::Remaining};
@@ -296,9 +296,7 @@ impl MarkedShop {
     }
 
     pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.files.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        write_file(self.files.path(), name, text)
     }
 
     /// Loads `csv` as the file `NAME.csv`, and returns its report.

@@ -76,40 +76,28 @@ const MEMBERS: usize = 20;
 /// Without a grace period, rows leave the store as soon as they expire.
 pub(super) fn start() -> Result<Server> {
     let server = start_with_grace()?;
-    run(server.client(), "max-age set --grace off --yes")?;
+    server.client().run("max-age set --grace off --yes")?;
     Ok(server)
 }
 
 pub(super) fn start_with_grace() -> Result<Server> {
     let server = Server::start_with(&Vec::from_iter(FLAGS.split_whitespace()))?;
-    let path = write(&server, "definitions.yaml", DEFINITIONS)?;
-    server.client().ask(&["apply", "-f", &path])?;
+    server.apply(DEFINITIONS)?;
     Ok(server)
-}
-
-pub(super) fn write(server: &Server, file: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(file);
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
 }
 
 /// Returns the load's report.
 pub(super) fn load(server: &Server, table: &str, header: &str, rows: &[String]) -> Result<Value> {
-    let path = write(
-        server,
+    let report = server.load(
+        table,
         "rows.csv",
         &format!("{header}\n{}\n", rows.join("\n")),
     )?;
-    let report = server.client().ask(&["load", &path, "--table", table])?;
     Ok(report["loads"][0].clone())
 }
 
-pub(super) fn run(client: &Client, command: &str) -> Result<Value> {
-    client.ask(&Vec::from_iter(command.split(' ')))
-}
-
 pub(super) fn last_load(client: &Client) -> Result<String> {
-    Ok(run(client, "load list")?["loads"][0]["id"].to_string())
+    Ok(client.run("load list")?["loads"][0]["id"].to_string())
 }
 
 fn ago(days: i64) -> String {
@@ -123,8 +111,8 @@ pub(super) fn visit(member: &str, device: &str, days: i64, amount: i64) -> Strin
 }
 
 fn is_one_person(client: &Client, member: &str, device: &str) -> Result<bool> {
-    let member = run(client, &format!("profile member:{member}"))?["oneid"].clone();
-    let device = run(client, &format!("profile device:{device}"))?["oneid"].clone();
+    let member = client.run(&format!("profile member:{member}"))?["oneid"].clone();
+    let device = client.run(&format!("profile device:{device}"))?["oneid"].clone();
     Ok(!member.is_null() && member == device)
 }
 
@@ -243,8 +231,8 @@ fn check_re_resolution(server: &Server) -> Result<()> {
     let client = server.client();
     for (limit, has_spare) in [("limit: {per_person: 1}\n", false), ("", true)] {
         let rule = format!("identifier: device\npriority: 2\n{limit}");
-        client.ask(&["apply", "-f", &write(server, "rule.yaml", &rule)?])?;
-        assert_eq!(run(client, "identity re-resolve")?["people_changed"], 1);
+        server.apply(&rule)?;
+        assert_eq!(client.run("identity re-resolve")?["people_changed"], 1);
         let spare = client.attempt(&["profile", "device:spare"])?;
         assert_eq!(spare.is_ok(), has_spare);
     }
@@ -264,27 +252,26 @@ fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_ro
     let wrong = [visit("m1", "d2", 300, 0)];
     load(&server, "visits", VISITS, &wrong)?;
     let wrong = last_load(&client)?;
-    run(&client, "tag run")?;
+    client.run("tag run")?;
     assert_eq!(client.count("spent_live >= 1000")?, MEMBERS as u64 - 1);
 
-    let planned = run(&client, "max-age table visits 90d --dry-run")?["warnings"].to_string();
+    let planned = client.run("max-age table visits 90d --dry-run")?["warnings"].to_string();
     let deleted = format!("deletes {} of the {} rows", expired + 22, rows + 22);
     for part in [&deleted, "rows: spent, spent_live\"", "rows: this_year\""] {
         ensure!(planned.contains(part), "{part}: {planned}");
     }
-    let unconfirmed = client.refused(&["max-age", "table", "visits", "90d"])?;
-    ensure!(unconfirmed.message.contains("--yes"), "{unconfirmed:?}");
+    client.fails_with(&["max-age", "table", "visits", "90d"], "--yes")?;
     assert_eq!(client.count("segment('this_year')")?, MEMBERS as u64 - 1);
-    run(&client, "max-age table visits 90d --yes")?;
-    assert_eq!(run(&client, "table show visits")?["max_age"], "90d");
+    client.run("max-age table visits 90d --yes")?;
+    assert_eq!(client.run("table show visits")?["max_age"], "90d");
     assert_eq!(client.count("spent_live >= 1000")?, 0);
     wait_for_removal(&server, "old", "new")?;
 
     // Only expired rows show which links a load has made, and which others remain.
-    run(&client, &format!("load undo {wrong}"))?;
+    client.run(&format!("load undo {wrong}"))?;
     check_counts(&client, &spent, old_index)?;
     history.check_oracle(&client, 0)?;
-    run(&client, &format!("load undo {harmless}"))?;
+    client.run(&format!("load undo {harmless}"))?;
     check_re_resolution(&server)?;
     let late = load(&server, "visits", VISITS, &[visit("m3", "", 95, 5_000)])?.to_string();
     ensure!(
@@ -294,11 +281,11 @@ fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_ro
     server.restart()?;
     check_counts(&client, &spent, old_index)?;
     history.check_oracle(&client, 1_000)?;
-    run(&client, "tag run")?;
+    client.run("tag run")?;
     assert_eq!(client.count("spent > 0")?, spent.len() as u64);
 
     // A longer limit revives nothing, and admits history that is loaded again.
-    run(&client, "max-age table visits 500d")?;
+    client.run("max-age table visits 500d")?;
     check_counts(&client, &spent, old_index)?;
     load(&server, "visits", VISITS, &[visit("m3", "", 96, 7_000)])?;
     let only_reloaded = "spent_live >= 7000 AND spent_live < 8000";
@@ -323,21 +310,19 @@ fn an_expired_version_brings_no_older_one_back() -> Result<()> {
     let second = [booking("corrected", 2, 40), booking("postponed", 2, 3)];
     load(&server, "bookings", header, &second)?;
     let second = last_load(client)?;
-    let warnings = run(client, "max-age table bookings 30d --yes")?["warnings"].to_string();
+    let warnings = client.run("max-age table bookings 30d --yes")?["warnings"].to_string();
     ensure!(warnings.contains("deletes 2 of the 3 rows"), "{warnings}");
     ensure!(!warnings.contains("booked"), "{warnings}");
-    let numbers = || -> Result<Value> {
-        Ok(client.ask(&["sql", "SELECT number FROM bookings"])?["rows"].clone())
-    };
+    let numbers = || client.rows("SELECT number FROM bookings");
     assert_eq!(numbers()?, json!([{"number": "postponed"}]));
     wait_for_removal(&server, "old", "new")?;
     assert_eq!(numbers()?, json!([{"number": "postponed"}]));
-    run(client, &format!("load undo {second}"))?;
+    client.run(&format!("load undo {second}"))?;
     assert_eq!(numbers()?, json!([{"number": "corrected"}]));
 
     // A dump need not have the keys that have expired.
     let dump = format!("{header}\n{}\n", booking("corrected", 3, 5));
-    let dump = write(&server, "dump.csv", &dump)?;
+    let dump = server.file("dump.csv", &dump)?;
     client.ask(&["load", &dump, "--table", "bookings", "--replace"])?;
     assert_eq!(numbers()?, json!([{"number": "corrected"}]));
     Ok(())
@@ -347,7 +332,7 @@ fn an_expired_version_brings_no_older_one_back() -> Result<()> {
 fn an_undo_revives_no_version_that_another_persons_expired_row_replaced() -> Result<()> {
     let server = start()?;
     let (client, header) = (server.client(), "member,number,revision,day,note");
-    run(client, "table convert bookings --key-scope table")?;
+    client.run("table convert bookings --key-scope table")?;
     let (recent, old) = (&ago(5)[..10], &ago(50)[..10]);
     for row in [
         format!("m,moved,1,{recent},"),
@@ -357,9 +342,9 @@ fn an_undo_revives_no_version_that_another_persons_expired_row_replaced() -> Res
     ] {
         load(&server, "bookings", header, &[row])?;
     }
-    run(client, "max-age table bookings 30d --yes")?;
+    client.run("max-age table bookings 30d --yes")?;
     wait_for_removal(&server, "old", "new")?;
-    run(client, &format!("load undo {}", last_load(client)?))?;
+    client.run(&format!("load undo {}", last_load(client)?))?;
     let rows = client.ask(&["sql", "SELECT number, revision FROM bookings"])?;
     assert_eq!(rows["rows"], json!([{"number": "changed", "revision": 1}]));
     Ok(())
@@ -376,10 +361,10 @@ fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<
     ];
     load(&server, "visits", VISITS, &visits)?;
     let cards = format!("device,note\nknown,{0}\n,{0}\n", marker("card"));
-    let cards = write(&server, "cards.csv", &cards)?;
+    let cards = server.file("cards.csv", &cards)?;
     client.load_even_if_rejected(&["load", &cards, "--table", "cards"])?;
     let letters = || -> Result<bool> {
-        let listed = run(client, "dead-letter list")?.to_string();
+        let listed = client.run("dead-letter list")?.to_string();
         Ok(listed.contains(&marker("card")))
     };
     assert!(letters()?);
@@ -396,28 +381,27 @@ fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<
         let refused = client.refused(&arguments)?.message;
         ensure!(refused.contains(problem), "{command}: {refused}");
     }
-    run(client, "max-age table cards 1s --yes")?;
+    client.run("max-age table cards 1s --yes")?;
     wait_for_removal(&server, "card", "new")?;
     assert_eq!(client.count("EXISTS (SELECT 1 FROM cards)")?, 0);
     assert!(!letters()?);
     let id = last_load(client)?;
-    let refused = client.refused(&["load", "undo", &id])?.message;
-    ensure!(refused.contains("older than the maximum age"), "{refused}");
+    client.fails_with(&["load", "undo", &id], "older than the maximum age")?;
 
     let anonymous = "max-age set --anonymous-types device --anonymous";
-    let expiring = |age: &str| run(client, &format!("{anonymous} {age} --dry-run"));
+    let expiring = |age: &str| client.run(&format!("{anonymous} {age} --dry-run"));
     assert_eq!(expiring("1h")?["expiring_people"], 0);
     assert_eq!(expiring("1s")?["expiring_people"], 2);
     load(&server, "visits", VISITS, &[visit("n", "back", 1, 8)])?;
-    run(client, &format!("{anonymous} 1s --yes"))?;
+    client.run(&format!("{anonymous} 1s --yes"))?;
     wait_until("the anonymous person is erased", || {
         let people = client.count("TRUE")?;
         Ok((people == 2)
             .then_some(())
             .ok_or(format!("{people} people")))
     })?;
-    assert_eq!(run(client, "max-age show")?["anonymous"], "1s");
-    run(client, "max-age set --anonymous off")?;
+    assert_eq!(client.run("max-age show")?["anonymous"], "1s");
+    client.run("max-age set --anonymous off")?;
     let total = client.ask(&["sql", "SELECT sum(amount) AS total FROM visits"])?;
     assert_eq!(total["rows"][0]["total"], 1 + 4 + 8);
     assert!(is_one_person(client, "m", "known")?);
@@ -434,18 +418,17 @@ fn a_document_cannot_delete_rows_unannounced() -> Result<()> {
     let document = |keys: &str| {
         let table = "table: notes, kind: events, identifiers: {member: member}";
         let text = format!("{{{table}, columns: {{at: timestamp}}, {keys}}}");
-        write(&server, "notes.yaml", &text)
+        server.file("notes.yaml", &text)
     };
     client.ask(&["apply", "-f", &document("max_age: 400d")?])?;
     for (keys, advice) in [
         ("max_age: 30d", "confirm the shorter limit"),
         ("max_age: 400d, time: at", "remove `max_age`"),
     ] {
-        let refused = client.refused(&["apply", "-f", &document(keys)?])?.message;
-        ensure!(refused.contains(advice), "{keys}: {refused}");
+        client.fails_with(&["apply", "-f", &document(keys)?], advice)?;
     }
-    assert_eq!(run(client, "table show notes")?["max_age"], "400d");
-    run(client, "max-age table notes 30d --yes")?;
-    assert_eq!(run(client, "table show notes")?["max_age"], "30d");
+    assert_eq!(client.run("table show notes")?["max_age"], "400d");
+    client.run("max-age table notes 30d --yes")?;
+    assert_eq!(client.run("table show notes")?["max_age"], "30d");
     Ok(())
 }

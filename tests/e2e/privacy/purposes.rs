@@ -7,7 +7,7 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 use tagma_tests::harness::Server;
 
-use super::tag_values::{ask, file, wait_for_count};
+use super::tag_values::ask;
 
 const PEOPLE: u32 = 400;
 
@@ -41,12 +41,11 @@ fn shop() -> Result<Server> {
         ("members", members, "--kind=attributes"),
         ("orders", orders, "--time=at"),
     ] {
-        let path = file(&server, &format!("{table}.csv"), &text)?;
+        let path = server.file(&format!("{table}.csv"), &text)?;
         let load = format!("load {path} --table {table} --id=id --create {flag}");
         ask(&server, &load)?;
     }
-    let definitions = file(&server, "tags.yaml", DEFINITIONS)?;
-    ask(&server, &format!("apply -f {definitions}"))?;
+    server.apply(DEFINITIONS)?;
     ask(&server, "tag run")?;
     Ok(server)
 }
@@ -70,7 +69,7 @@ fn models_leave_them_out(server: &Server) -> Result<()> {
     ask(server, "privacy derive personalization objectors")?;
     assert_eq!(refusing(server)?, json!([12, 0]));
     // Without a run, and only from the models' tags.
-    wait_for_count(server, scored, 388)?;
+    server.client().wait_for_count(scored, 388)?;
     assert_eq!(client.count("city IS NOT NULL")?, 400);
 
     let report = ask(server, "lookalike segment('fans') --tags city")?;
@@ -83,8 +82,10 @@ fn models_leave_them_out(server: &Server) -> Result<()> {
     ask(server, "tag run")?;
     assert_eq!(client.count(scored)?, 389);
 
-    let deleted = client.refused(&["segment", "delete", "objectors"])?;
-    assert!(deleted.message.contains("purpose personalization"));
+    client.fails_with(
+        &["segment", "delete", "objectors"],
+        "purpose personalization",
+    )?;
     ask(server, "privacy derive personalization --none")?;
     assert_eq!(refusing(server)?, json!([1, 0]));
     Ok(())
@@ -98,7 +99,7 @@ fn partners_leave_them_out(server: &Server) -> Result<()> {
         }
         hashes.push('\n');
     }
-    let hashes = file(server, "gym.csv", &hashes)?;
+    let hashes = server.file("gym.csv", &hashes)?;
     ask(server, "list create calls id:c2 id:c3")?;
     ask(server, "privacy refuse sharing --list calls")?;
     let imported = ask(server, &format!("partner import gym {hashes} --id id"))?;
@@ -135,15 +136,14 @@ fn refusals_follow_people(server: &Server) -> Result<()> {
         server,
         "privacy erase id:c301 --yes --suppress none --purge",
     )?;
-    let rows = file(server, "new.csv", "id,n,city\nnew,1,a\nc301,2,a\n")?;
+    let rows = server.file("new.csv", "id,n,city\nnew,1,a\nc301,2,a\n")?;
     ask(server, &format!("load {rows} --table members"))?;
     assert!(refuses_sharing(server, "new")? && refuses_sharing(server, "c301")?);
 
     let before = refusing(server)?;
     for entry in ["oneid:4294999999", "fax:1"] {
         let request = ["privacy", "refuse", "sharing", "id:c50", entry];
-        let rejected = server.client().refused(&request)?.message;
-        assert!(rejected.contains("entry 2"), "{rejected}");
+        server.client().fails_with(&request, "entry 2")?;
     }
     assert_eq!(json!([before, refusing(server)?]), json!([[1, 7], [1, 7]]));
     Ok(())

@@ -5,18 +5,12 @@ use std::{collections::BTreeSet, fmt::Write};
 use anyhow::{Context, Result, ensure};
 use chrono::{Duration, Utc};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::wait_for_value;
 
 use super::{
     decode::{find_markers, marker},
-    max_age::{VISITS, load, run, start, start_with_grace, visit, wait_for_removal, write},
-    tag_values::wait_for_count,
+    max_age::{VISITS, load, start, start_with_grace, visit, wait_for_removal},
 };
-
-fn apply(server: &Server, documents: &str) -> Result<Value> {
-    let path = write(server, "documents.yaml", documents)?;
-    server.client().ask(&["apply", "-f", &path])
-}
 
 #[test]
 fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()> {
@@ -35,35 +29,29 @@ fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()>
     let tag = "tag: last_note\nkind: text\nrefresh: manual\non_missing: keep_last\n\
                sql: SELECT oneid, max(note) AS value FROM visits GROUP BY oneid\n";
     let quoting = ["edited", "deleted", "current"].map(|name| segment(name, &gone));
-    apply(&server, &format!("{tag}{}", quoting.concat()))?;
-    apply(&server, &segment("edited", "x"))?;
-    run(client, "segment delete deleted")?;
-    run(
-        client,
-        &format!("identity merge member:stays member:{gone}"),
-    )?;
-    run(client, "tag run last_note")?;
-    run(client, &format!("identity unmerge member:{gone}"))?;
-    run(client, "tag run last_note")?;
+    server.apply(&format!("{tag}{}", quoting.concat()))?;
+    server.apply(&segment("edited", "x"))?;
+    client.run("segment delete deleted")?;
+    client.run(&format!("identity merge member:stays member:{gone}"))?;
+    client.run("tag run last_note")?;
+    client.run(&format!("identity unmerge member:{gone}"))?;
+    client.run("tag run last_note")?;
     let has_note = format!("last_note = '{}'", marker("note"));
     assert_eq!(client.count(&has_note)?, 2, "the survivor has kept it");
 
-    let erased = run(client, &format!("privacy erase member:{gone} --yes"))?;
+    let erased = client.run(&format!("privacy erase member:{gone} --yes"))?;
     let copies = erased["erasure"]["copies"].as_array().context("copies")?;
     let listed = copies.iter().filter(|copy| copy["kind"] == "definition");
     let listed = Value::from_iter(listed.map(|copy| copy["name"].clone()));
     assert_eq!(listed, json!(["segment current"]));
     // This run must not copy the value again.
-    run(client, "tag run last_note")?;
+    client.run("tag run last_note")?;
     assert_eq!(client.count(&has_note)?, 0);
-    wait_for_count(&server, "previous(last_note) IS NOT NULL", 1)?;
+    client.wait_for_count("previous(last_note) IS NOT NULL", 1)?;
 
     // The user follows the receipt, and the next purge removes that version too.
-    apply(&server, &segment("current", "x"))?;
-    run(
-        client,
-        "privacy erase member:nobody --block-unknown --yes --purge",
-    )?;
+    server.apply(&segment("current", "x"))?;
+    client.run("privacy erase member:nobody --block-unknown --yes --purge")?;
     assert_eq!(find_markers(&server.data())?, Default::default());
     assert_eq!(client.count("segment('edited') AND last_note = 'fine'")?, 1);
     Ok(())
@@ -76,14 +64,14 @@ fn expired_values_leave_load_statistics_and_earlier_tag_versions() -> Result<()>
     let tags = "{tag: card, refresh: manual, kind: text, source: cards.note}\n---\n\
                 {tag: pinned, refresh: manual, kind: bool, \
                 sql: 'SELECT oneid, true AS value FROM cards'}";
-    apply(&server, tags)?;
+    server.apply(tags)?;
     let describes = |table: &str, label: &str| {
-        let shown = run(client, &format!("table show {table}"))?.to_string();
+        let shown = client.run(&format!("table show {table}"))?.to_string();
         anyhow::Ok(shown.contains(&marker(label)))
     };
     load(&server, "visits", VISITS, &[visit("m", "d", 400, 1)])?;
     assert!(describes("visits", "old")?);
-    run(client, "max-age table visits 90d --yes")?;
+    client.run("max-age table visits 90d --yes")?;
     assert!(!describes("visits", "old")?);
     load(&server, "visits", VISITS, &[visit("m", "d", 300, 2)])?;
     assert!(
@@ -99,27 +87,21 @@ fn expired_values_leave_load_statistics_and_earlier_tag_versions() -> Result<()>
         "device,note",
         &[format!("d,{}", marker("card"))],
     )?;
-    run(client, "tag run")?;
-    apply(&server, "{segment: earlier, expr: 'at_version(pinned, 1)'}")?;
+    client.run("tag run")?;
+    server.apply("{segment: earlier, expr: 'at_version(pinned, 1)'}")?;
     assert!(describes("cards", "card")?);
-    run(client, "max-age table cards 1s --yes")?;
-    wait_for_count(&server, "EXISTS (SELECT 1 FROM cards)", 0)?;
+    client.run("max-age table cards 1s --yes")?;
+    client.wait_for_count("EXISTS (SELECT 1 FROM cards)", 0)?;
     assert!(!describes("cards", "card")?);
-    run(client, "tag run")?;
+    client.run("tag run")?;
     // A purge moves the floor past both runs, which otherwise takes `--keep-history`.
-    run(
-        client,
-        "privacy erase member:nobody --block-unknown --yes --purge",
-    )?;
+    client.run("privacy erase member:nobody --block-unknown --yes --purge")?;
     let versions = |tag: &str| {
-        let history = run(client, &format!("tag history {tag}"))?;
+        let history = client.run(&format!("tag history {tag}"))?;
         let versions = history["versions"].as_array().context("no versions")?;
         anyhow::Ok(versions.len())
     };
-    wait_until("the first version is dropped", || {
-        let count = versions("card")?;
-        Ok((count == 1).then_some(()).ok_or(count.to_string()))
-    })?;
+    wait_for_value("the first version is dropped", 1, || versions("card"))?;
     wait_for_removal(&server, "card", "new")?;
     assert_eq!((versions("pinned")?, versions("spent")?), (2, 2));
     assert_eq!(
@@ -138,7 +120,7 @@ fn an_empty_or_overlong_list_erases_nobody() -> Result<()> {
     let mut long = "member\n".to_owned();
     (0..=100_000).try_for_each(|number| writeln!(long, "m{number}"))?;
     let erase = |text: &str| {
-        let path = write(&server, "people.csv", text)?;
+        let path = server.file("people.csv", text)?;
         client.attempt(&[
             "privacy", "erase", "--yes", "--id", "member", "--file", &path,
         ])
@@ -154,7 +136,7 @@ fn an_empty_or_overlong_list_erases_nobody() -> Result<()> {
         ensure!(is_clear, "{problem}: {refused:?}");
     }
     assert_eq!(client.count("TRUE")?, 2);
-    assert_eq!(run(client, "privacy list")?["erasures"], json!([]));
+    assert_eq!(client.run("privacy list")?["erasures"], json!([]));
     let erased = erase(long.trim_end_matches("m100000\n"))?;
     let erased = erased.map_err(|refused| anyhow::anyhow!("{refused:?}"))?;
     assert_eq!(erased["entries"].as_array().map(Vec::len), Some(100_000));
@@ -173,7 +155,7 @@ fn a_receipt_lists_saved_queries_and_mentions_in_other_rows() -> Result<()> {
 view: complaint
 sql: SELECT count(*) FROM visits WHERE note LIKE '%AB-12345%'
 ";
-    apply(&server, documents)?;
+    server.apply(documents)?;
     let visits = [
         "AB-12345,,2024-01-01T00:00:00Z,buy,1,own row of AB-12345".to_owned(),
         "other,,2024-01-01T00:00:00Z,buy,1,knows AB-123456".to_owned(),
@@ -186,7 +168,7 @@ sql: SELECT count(*) FROM visits WHERE note LIKE '%AB-12345%'
         &["d1,推荐人ab-12345。".to_owned()],
     )?;
     load(&server, "staff", "id,note", &["1,AB-12345".to_owned()])?;
-    let erased = run(server.client(), "privacy erase member:AB-12345 --yes")?;
+    let erased = server.client().run("privacy erase member:AB-12345 --yes")?;
     let copies = erased["erasure"]["copies"].as_array().context("copies")?;
     let names = |kind: &str| {
         let listed = copies.iter().filter(|copy| copy["kind"] == kind);
@@ -207,7 +189,7 @@ fn the_ranges_of_a_load_and_of_its_child_expire_with_their_rows() -> Result<()> 
                   key_scope: table, time: day, columns: {id: int, day: date, paid: int}}\n---\n\
                   {table: items, key: [id], parent: {table: orders, on: {order_id: id}}, \
                   columns: {id: int, order_id: int, price: int}}";
-    apply(&server, tables)?;
+    server.apply(tables)?;
     let order = ["m,1,2020-02-03,987654".to_owned()];
     load(&server, "orders", "member,id,day,paid", &order)?;
     load(
@@ -217,12 +199,12 @@ fn the_ranges_of_a_load_and_of_its_child_expire_with_their_rows() -> Result<()> 
         &["1,1,876543".into()],
     )?;
     let shown_values = || {
-        let orders = run(client, "table show orders")?;
-        let shown = format!("{orders}{}", run(client, "table show items")?);
+        let orders = client.run("table show orders")?;
+        let shown = format!("{orders}{}", client.run("table show items")?);
         anyhow::Ok(["2020-02-03", "987654", "876543"].map(|value| shown.contains(value)))
     };
     assert_eq!(shown_values()?, [true; 3]);
-    run(client, "max-age table orders 90d --yes")?;
+    client.run("max-age table orders 90d --yes")?;
     assert_eq!(shown_values()?, [false; 3]);
     Ok(())
 }
@@ -233,7 +215,7 @@ fn an_erasure_of_many_people_searches_every_table_and_the_trash() -> Result<()> 
     let client = server.client();
     let till = "{table: till, kind: keyed, identifiers: {member: member}, key: [id], \
                 key_scope: table, guests: {by: id}, columns: {id: int, note: text}}";
-    apply(&server, till)?;
+    server.apply(till)?;
     let member = |number: u32| format!("{:08x}@example.com", number.wrapping_mul(0x9e37_79b9));
     let row = |number| {
         let note = member(number + 1_000_000);
@@ -260,9 +242,9 @@ fn an_erasure_of_many_people_searches_every_table_and_the_trash() -> Result<()> 
         "device,note",
         &[format!("d,{}", member(199))],
     )?;
-    let deleted = run(client, "table delete cards")?;
+    let deleted = client.run("table delete cards")?;
     let people = Vec::from_iter((0..200).map(|number| format!("member:{}", member(number))));
-    let erased = run(client, &format!("privacy erase --yes {}", people.join(" ")))?;
+    let erased = client.run(&format!("privacy erase --yes {}", people.join(" ")))?;
     let copies = erased["erasure"]["copies"].as_array().context("copies")?;
     let names = |kind: &str| {
         let listed = copies.iter().filter(|copy| copy["kind"] == kind);
@@ -280,20 +262,20 @@ fn the_latest_date_of_a_load_holds_an_older_list_until_it_expires() -> Result<()
     let client = server.client();
     let table = "{table: members, kind: attributes, identifiers: {member: member}, time: day, \
                  next_file: complete, max_age: 90d, columns: {day: date}}";
-    apply(&server, table)?;
+    server.apply(table)?;
     let day = |age: i64| (Utc::now() - Duration::days(age)).date_naive().to_string();
     let [expired, older, latest] = [400, 30, 10].map(day);
     let list = |last: &str| [format!("a,{expired}"), format!("b,{last}")];
     load(&server, "members", "member,day", &list(&latest))?;
     let shown_dates = || {
-        let shown = run(client, "table show members")?.to_string();
+        let shown = client.run("table show members")?.to_string();
         anyhow::Ok([&expired, &latest].map(|date| shown.contains(date.as_str())))
     };
     assert_eq!(shown_dates()?, [false, true]);
     let held = load(&server, "members", "member,day", &list(&older));
     let held = format!("{:#}", held.err().context("it is not held")?);
     assert!(held.contains("looks like an older export"), "{held}");
-    run(client, "max-age table members 5d --yes")?;
+    client.run("max-age table members 5d --yes")?;
     assert_eq!(shown_dates()?, [false, false]);
     Ok(())
 }

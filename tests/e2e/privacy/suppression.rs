@@ -16,7 +16,7 @@ use tagma_tests::harness::{Server, free_address, wait_until};
 use super::{
     decode::marker,
     marked_shop::{MarkedShop, OTHERS, dump, marked},
-    max_age::{VISITS, load, run, start},
+    max_age::{VISITS, load, start},
 };
 
 #[test]
@@ -191,8 +191,8 @@ fn an_appointment_does_not_bring_a_person_back_after_its_date() -> Result<()> {
         Ok((runs > 0.0).then_some(()).ok_or(String::new()))
     })?;
     load(&server, "visits", VISITS, &[booked("", "phone", &later)])?;
-    run(client, "identity merge member:ann device:phone")?;
-    run(client, "privacy erase member:ann --yes --purge")?;
+    client.run("identity merge member:ann device:phone")?;
+    client.run("privacy erase member:ann --yes --purge")?;
 
     let again = [
         booked("ann", "", &soon),

@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Context, Result};
 use chrono::{DateTime, Days};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::Server;
 
 use super::decode::{find_markers, marker};
 
@@ -36,21 +36,7 @@ tests: [{accepted: [north, south]}]
 ";
 
 pub(super) fn ask(server: &Server, command: &str) -> Result<Value> {
-    let words: Vec<&str> = command.split(' ').collect();
-    server.client().ask(&words)
-}
-
-pub(super) fn file(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.display().to_string())
-}
-
-pub(super) fn wait_for_count(server: &Server, expr: &str, expected: u64) -> Result<()> {
-    wait_until(expr, || {
-        let people = server.client().count(expr)?;
-        Ok((people == expected).then_some(()).ok_or(people.to_string()))
-    })
+    server.client().run(command)
 }
 
 /// 30 people with `n` from 1 to 30, and `gone`, whose values are markers and extremes. Version 1 of
@@ -69,13 +55,12 @@ pub(super) fn shop() -> Result<Server> {
         ("members", members, "--kind=attributes"),
         ("orders", orders, "--time=at"),
     ] {
-        let path = file(&server, "rows.csv", &text)?;
+        let path = server.file("rows.csv", &text)?;
         let load = format!("load {path} --table {table} --id=id --create {flag}");
         ask(&server, &load)?;
         fs::remove_file(path)?;
     }
-    let tags = file(&server, "tags.yaml", TAGS)?;
-    ask(&server, &format!("apply -f {tags}"))?;
+    server.apply(TAGS)?;
     ask(&server, "identity merge id:c1 id:gone")?;
     ask(&server, "tag run n city note")?;
     ask(&server, "identity unmerge id:gone")?;
@@ -136,7 +121,9 @@ fn erased_values_leave_every_tag_version_statistic_and_list() -> Result<()> {
     ask(&server, "privacy erase id:gone --yes --suppress none")?;
     check_hidden(&server)?;
     // `c1` had the erased person's values in version 1.
-    wait_for_count(&server, "at_version(n, 1) = 987654", 0)?;
+    server
+        .client()
+        .wait_for_count("at_version(n, 1) = 987654", 0)?;
     ask(&server, "privacy purge --wait")?;
     assert_eq!(find_markers(server.folder())?, Default::default());
     server.restart()?;
@@ -153,9 +140,9 @@ fn erased_values_leave_every_tag_version_statistic_and_list() -> Result<()> {
 
     // The list has forgotten the identifier, and the live tag follows new rows.
     let rows = "id,at,item\ngone,2025-03-01,milk\nc5,2025-03-01,milk\n";
-    let rows = file(&server, "later.csv", rows)?;
+    let rows = server.file("later.csv", rows)?;
     ask(&server, &format!("load {rows} --table orders"))?;
-    wait_for_count(&server, "last_item = 'milk'", 2)?;
+    server.client().wait_for_count("last_item = 'milk'", 2)?;
     assert_eq!(client.count("list('chosen')")?, 2);
     Ok(())
 }

@@ -5,11 +5,11 @@ use std::thread;
 
 use anyhow::{Result, anyhow, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Client, Server, has_crash_points};
 
 use super::{
     decode::marker,
-    max_age::{VISITS, load, load_history, run, start_with_grace, visit, wait_for_removal, write},
+    max_age::{VISITS, load, load_history, start_with_grace, visit, wait_for_removal},
 };
 
 const NOTES: &str = "table: notes\nkind: keyed\nidentifiers: {member: member}\nkey: [number]\n\
@@ -20,17 +20,12 @@ fn kill_and_restart(server: &mut Server) -> Result<()> {
     server.restart()
 }
 
-fn rows(client: &Client, sql: &str) -> Result<Value> {
-    Ok(client.ask(&["sql", sql])?["rows"].clone())
-}
-
 fn numbers(client: &Client) -> Result<Value> {
-    rows(client, "SELECT number FROM notes ORDER BY number")
+    client.rows("SELECT number FROM notes ORDER BY number")
 }
 
 fn create_notes(server: &Server, notes: &[String]) -> Result<Value> {
-    let path = write(server, "notes.yaml", NOTES)?;
-    server.client().ask(&["apply", "-f", &path])?;
+    server.apply(NOTES)?;
     load(server, "notes", "member,number,note", notes)
 }
 
@@ -39,29 +34,29 @@ fn a_longer_limit_restores_rows_after_a_kill_but_no_erased_person() -> Result<()
     let mut server = start_with_grace()?;
     let client = server.client().clone();
     let history = load_history(&client, server.folder())?;
-    run(&client, "tag run")?;
-    run(&client, "max-age table visits 1s --yes")?;
+    client.run("tag run")?;
+    client.run("max-age table visits 1s --yes")?;
     assert_eq!(client.count("EXISTS (SELECT 1 FROM visits)")?, 0);
     assert_eq!(client.count("spent_live > 0")?, 0);
-    assert_eq!(run(&client, "trash list")?["items"][0]["table"], "visits");
+    assert_eq!(client.run("trash list")?["items"][0]["table"], "visits");
     kill_and_restart(&mut server)?;
-    run(&client, "max-age table visits 90d")?;
+    client.run("max-age table visits 90d")?;
     history.check_oracle(&client, 0)?;
 
     let sql = "SELECT amount FROM visits WHERE amount > 5000";
     let large = [visit("gone", "", 20, 7_000), visit("m1", "", 20, 8_000)];
     load(&server, "visits", VISITS, &large)?;
-    run(&client, "max-age table visits 4d --yes")?;
-    assert_eq!(rows(&client, sql)?, json!([]));
-    run(&client, "privacy erase member:gone --yes")?;
-    run(&client, "max-age table visits 90d")?;
-    assert_eq!(rows(&client, sql)?, json!([{"amount": 8_000}]));
+    client.run("max-age table visits 4d --yes")?;
+    assert_eq!(client.rows(sql)?, json!([]));
+    client.run("privacy erase member:gone --yes")?;
+    client.run("max-age table visits 90d")?;
+    assert_eq!(client.rows(sql)?, json!([{"amount": 8_000}]));
 
-    run(&client, "trash purge visits")?;
+    client.run("trash purge visits")?;
     wait_for_removal(&server, "old", "new")?;
-    run(&client, "max-age table visits off")?;
+    client.run("max-age table visits off")?;
     assert_eq!(
-        rows(&client, "SELECT amount FROM visits WHERE amount = 1000")?,
+        client.rows("SELECT amount FROM visits WHERE amount = 1000")?,
         json!([])
     );
     Ok(())
@@ -77,29 +72,24 @@ fn a_deleted_table_returns_after_its_name_was_reused_but_no_erased_person() -> R
         "bob,3,".to_owned(),
     ];
     create_notes(&server, &notes)?;
-    let first = run(&client, "table delete notes")?;
+    let first = client.run("table delete notes")?;
     assert_eq!(first["in_trash"], true);
     ensure!(numbers(&client).is_err(), "the table is still readable");
-    assert_eq!(run(&client, "load list")?["loads"], json!([]));
+    assert_eq!(client.run("load list")?["loads"], json!([]));
 
     // The name is free, and the rows in the trash follow a merge and an erasure.
     create_notes(&server, &["cat,1,".to_owned(), "cat,9,".to_owned()])?;
     assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 9}]));
-    run(&client, "identity merge member:ann member:bob")?;
-    run(&client, "privacy erase member:gone --yes")?;
-    run(&client, "privacy purge --wait")?;
+    client.run("identity merge member:ann member:bob")?;
+    client.run("privacy erase member:gone --yes")?;
+    client.run("privacy purge --wait")?;
     wait_for_removal(&server, "erased", "new")?;
     kill_and_restart(&mut server)?;
 
-    let taken = client.refused(&["trash", "restore", "notes"])?;
-    ensure!(taken.message.contains("name is in use"), "{taken:?}");
-    run(&client, "table delete notes")?;
-    let several = client.refused(&["trash", "restore", "notes"])?;
-    ensure!(several.message.contains("--index"), "{several:?}");
-    run(
-        &client,
-        &format!("trash restore notes --index {}", first["index"]),
-    )?;
+    client.fails_with(&["trash", "restore", "notes"], "name is in use")?;
+    client.run("table delete notes")?;
+    client.fails_with(&["trash", "restore", "notes"], "--index")?;
+    client.run(&format!("trash restore notes --index {}", first["index"]))?;
     for _ in 0..2 {
         assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 3}]));
         assert_eq!(client.count("(SELECT count(*) FROM notes) = 2")?, 1);
@@ -115,8 +105,8 @@ fn a_deleted_table_returns_after_its_name_was_reused_but_no_erased_person() -> R
     )?;
     assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 3}]));
     assert_eq!(client.count("EXISTS (SELECT 1 FROM notes)")?, 2);
-    run(&client, "trash purge notes")?;
-    assert_eq!(run(&client, "trash list")?["items"], json!([]));
+    client.run("trash purge notes")?;
+    assert_eq!(client.run("trash list")?["items"], json!([]));
     assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 3}]));
     Ok(())
 }
@@ -126,22 +116,18 @@ fn a_purge_removes_only_the_chosen_one_of_several_items_with_a_name() -> Result<
     let server = start_with_grace()?;
     let client = server.client();
     create_notes(&server, &["ann,1,".to_owned()])?;
-    let first = run(client, "table delete notes")?;
+    let first = client.run("table delete notes")?;
     create_notes(&server, &["bob,2,".to_owned()])?;
-    run(client, "max-age table notes 4d --yes")?;
-    let check_is_ambiguous = || {
-        let several = client.refused(&["trash", "purge", "notes"])?;
-        ensure!(several.message.contains("several items"), "{several:?}");
-        Ok(())
-    };
+    client.run("max-age table notes 4d --yes")?;
+    let check_is_ambiguous = || client.fails_with(&["trash", "purge", "notes"], "several items");
     check_is_ambiguous()?;
-    run(client, "trash purge notes --expired-rows")?;
-    let second = run(client, "table delete notes")?;
+    client.run("trash purge notes --expired-rows")?;
+    let second = client.run("table delete notes")?;
     check_is_ambiguous()?;
     let first = &first["index"];
     let second = &second["index"];
-    run(client, &format!("trash purge notes --index {second}"))?;
-    run(client, &format!("trash restore notes --index {first}"))?;
+    client.run(&format!("trash purge notes --index {second}"))?;
+    client.run(&format!("trash restore notes --index {first}"))?;
     assert_eq!(numbers(client)?, json!([{"number": 1}]));
     Ok(())
 }
@@ -157,30 +143,17 @@ fn rows_tables_and_anonymous_people_are_removed_when_the_grace_period_ends() -> 
     ];
     load(&server, "visits", VISITS, &visits)?;
     create_notes(&server, &[format!("ann,1,{}", marker("note"))])?;
-    run(client, "table delete notes")?;
-    run(client, "max-age table visits 90d --yes")?;
-    run(
-        client,
-        "max-age set --anonymous 1s --anonymous-types device --yes",
-    )?;
+    client.run("table delete notes")?;
+    client.run("max-age table visits 90d --yes")?;
+    client.run("max-age set --anonymous 1s --anonymous-types device --yes")?;
     assert_eq!(client.count("TRUE")?, 3);
-    run(client, "max-age set --grace 1s --yes")?;
+    client.run("max-age set --grace 1s --yes")?;
     wait_for_removal(&server, "old", "new")?;
     wait_for_removal(&server, "note", "new")?;
-    wait_until("only the member of the visits remains", || {
-        let people = client.count("TRUE")?;
-        Ok((people == 1).then_some(()).ok_or(people.to_string()))
-    })?;
-    let late = client.refused(&["trash", "restore", "notes"])?;
-    ensure!(late.message.contains("not in the trash"), "{late:?}");
+    // Only the member of the visits remains.
+    client.wait_for_count("TRUE", 1)?;
+    client.fails_with(&["trash", "restore", "notes"], "not in the trash")?;
     Ok(())
-}
-
-fn wait_for_count(client: &Client, expr: &str, expected: u64) -> Result<()> {
-    wait_until(expr, || {
-        let found = client.count(expr)?;
-        Ok((found == expected).then_some(()).ok_or(found.to_string()))
-    })
 }
 
 #[test]
@@ -194,29 +167,29 @@ fn a_clock_that_was_a_year_ahead_hides_no_row_after_its_correction() -> Result<(
     let table = "identifier: member\n---\nidentifier: device\n---\n\
                  table: visits\nkind: events\nidentifiers: {member: member, device: device}\n\
                  time: at\nevent: action\ncolumns: {amount: int, note: text}\nmax_age: 90d\n";
-    client.ask(&["apply", "-f", &write(&server, "visits.yaml", table)?])?;
+    server.apply(table)?;
     load(&server, "visits", VISITS, &[visit("ann", "", 20, 1)])?;
     let visitors = "EXISTS (SELECT 1 FROM visits)";
     let sum = "aggregate: {table: visits, function: sum, column: amount, days: 30}";
     let early = format!("tag: early\nlive: true\n{sum}\n");
-    client.ask(&["apply", "-f", &write(&server, "early.yaml", &early)?])?;
+    server.apply(&early)?;
 
     let year_us = 365 * tagma_core::time::MICROS_PER_DAY;
     server.relaunch(Some(&format!("clock.ahead=return({year_us})")))?;
     server.wait_ready()?;
-    wait_for_count(&client, visitors, 0)?;
+    client.wait_for_count(visitors, 0)?;
     client.until_done(&["tag", "run"])?;
     kill_and_restart(&mut server)?;
-    wait_for_count(&client, visitors, 1)?;
-    wait_for_count(&client, "early > 0", 1)?;
+    client.wait_for_count(visitors, 1)?;
+    client.wait_for_count("early > 0", 1)?;
 
     let report = load(&server, "visits", VISITS, &[visit("bob", "", 1, 2)])?;
     ensure!(report["expired_before"].is_null(), "{report}");
     let tags = format!("tag: spent\n{sum}\n---\ntag: spent_live\nlive: true\n{sum}\n");
-    client.ask(&["apply", "-f", &write(&server, "tags.yaml", &tags)?])?;
+    server.apply(&tags)?;
     client.until_done(&["tag", "run"])?;
     for _ in 0..2 {
-        let total = rows(&client, "SELECT sum(amount) AS total FROM visits")?;
+        let total = client.rows("SELECT sum(amount) AS total FROM visits")?;
         assert_eq!(total, json!([{"total": 3}]));
         assert_eq!(client.count(visitors)?, 2);
         assert_eq!(client.count("spent > 0 AND spent_live > 0")?, 2);
@@ -236,22 +209,19 @@ fn merges_during_deletions_and_restores_lose_no_row() -> Result<()> {
         let merges = scope.spawn(|| {
             for n in 0..PAIRS {
                 let other = n + PAIRS;
-                run(
-                    &client,
-                    &format!("identity merge member:m{n} member:m{other}"),
-                )?;
+                client.run(&format!("identity merge member:m{n} member:m{other}"))?;
             }
             anyhow::Ok(())
         });
         while !merges.is_finished() {
-            run(&client, "table delete notes")?;
-            run(&client, "trash restore notes")?;
+            client.run("table delete notes")?;
+            client.run("trash restore notes")?;
         }
         merges.join().map_err(|_| anyhow!("the merges panicked"))?
     })?;
     let all = Value::from_iter((0..2 * PAIRS).map(|n| json!({"number": n})));
     for _ in 0..2 {
-        wait_for_count(&client, "(SELECT count(*) FROM notes) = 2", PAIRS)?;
+        client.wait_for_count("(SELECT count(*) FROM notes) = 2", PAIRS)?;
         assert_eq!(numbers(&client)?, all);
         kill_and_restart(&mut server)?;
     }

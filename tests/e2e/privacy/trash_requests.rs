@@ -2,11 +2,11 @@
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Server, wait_until};
+use tagma_tests::harness::{Client, Server};
 
 use super::{
     decode::marker,
-    max_age::{VISITS, load, run, start_with_grace, visit, wait_for_removal, write},
+    max_age::{VISITS, load, start_with_grace, visit, wait_for_removal},
 };
 
 const SHOP: &str = "table: orders
@@ -23,7 +23,7 @@ columns: {item_id: int, order_id: int, note: text}
 ";
 
 fn export(client: &Client, member: &str) -> Result<Value> {
-    run(client, &format!("privacy export member:{member}"))
+    client.run(&format!("privacy export member:{member}"))
 }
 
 fn export_has(client: &Client, member: &str, label: &str) -> Result<bool> {
@@ -52,14 +52,14 @@ fn an_export_has_expired_rows_until_they_leave_the_trash() -> Result<()> {
         visit("ann", "", 1, 4),
     ];
     load(&server, "visits", VISITS, &visits)?;
-    run(client, "max-age table visits 90d --yes")?;
+    client.run("max-age table visits 90d --yes")?;
     assert_eq!(exported_amounts(client, "ann")?, json!(["4", "2", "1"]));
-    run(client, "trash purge visits")?;
-    run(client, "max-age table visits 4d --yes")?;
+    client.run("trash purge visits")?;
+    client.run("max-age table visits 4d --yes")?;
     assert_eq!(exported_amounts(client, "ann")?, json!(["4", "2"]));
-    let profile = run(client, "profile member:ann")?.to_string();
+    let profile = client.run("profile member:ann")?.to_string();
     assert_eq!(profile.matches(&marker("new")).count(), 1, "{profile}");
-    run(client, "trash purge visits")?;
+    client.run("trash purge visits")?;
     assert_eq!(exported_amounts(client, "ann")?, json!(["4"]));
     Ok(())
 }
@@ -73,16 +73,13 @@ fn a_dead_letter_in_its_grace_period_is_exported_and_erased() -> Result<()> {
     load(&server, "visits", VISITS, &visits)?;
     // This row has no time and arrives later, so the dead letter has expired when it has.
     load(&server, "cards", "device,note", &["d,card".to_owned()])?;
-    run(client, "max-age table cards 1s --yes")?;
-    wait_until("the card has expired", || {
-        let people = client.count("EXISTS (SELECT 1 FROM cards)")?;
-        Ok((people == 0).then_some(()).ok_or(people.to_string()))
-    })?;
-    run(client, "max-age table visits 1s --yes")?;
+    client.run("max-age table cards 1s --yes")?;
+    client.wait_for_count("EXISTS (SELECT 1 FROM cards)", 0)?;
+    client.run("max-age table visits 1s --yes")?;
     assert!(export_has(client, "ann", "letter")?);
-    run(client, "privacy erase member:ann --suppress none --yes")?;
-    run(client, "max-age table visits off")?;
-    let letters = run(client, "dead-letter list")?.to_string();
+    client.run("privacy erase member:ann --suppress none --yes")?;
+    client.run("max-age table visits off")?;
+    let letters = client.run("dead-letter list")?.to_string();
     ensure!(!letters.contains(&marker("letter")), "{letters}");
     Ok(())
 }
@@ -91,7 +88,7 @@ fn a_dead_letter_in_its_grace_period_is_exported_and_erased() -> Result<()> {
 fn deleted_lines_are_exported_and_erased_with_the_new_owner_of_their_order() -> Result<()> {
     let server = start_with_grace()?;
     let client = server.client();
-    client.ask(&["apply", "-f", &write(&server, "shop.yaml", SHOP)?])?;
+    server.apply(SHOP)?;
     load_orders(&server, &["ann,1", "ann,2", "ann,3", "ann,4"])?;
     let items = [
         format!("1,1,{}", marker("erased")),
@@ -100,7 +97,7 @@ fn deleted_lines_are_exported_and_erased_with_the_new_owner_of_their_order() -> 
         format!("4,4,{}", marker("kept")),
     ];
     load(&server, "items", "item_id,order_id,note", &items)?;
-    run(client, "table delete items")?;
+    client.run("table delete items")?;
     load_orders(&server, &["bob,1", "cat,2", "bob,3"])?;
     let exported_items = |member: &str| {
         let tables = export(client, member)?["tables"].take();
@@ -115,23 +112,23 @@ fn deleted_lines_are_exported_and_erased_with_the_new_owner_of_their_order() -> 
     assert_eq!(exported_items("ann")?, "4");
     // The line of this order stays, because the order has left the erased person.
     load_orders(&server, &["dan,3"])?;
-    run(client, "privacy erase member:bob --suppress none --yes")?;
+    client.run("privacy erase member:bob --suppress none --yes")?;
 
     // The parent is in the trash too, and another table has its name.
-    let orders = run(client, "table delete orders")?;
+    let orders = client.run("table delete orders")?;
     let successor = SHOP.split("---").next().unwrap_or_default();
-    client.ask(&["apply", "-f", &write(&server, "shop.yaml", successor)?])?;
+    server.apply(successor)?;
     load_orders(&server, &["dan,2", "cat,4"])?;
-    run(client, "privacy erase member:cat --yes")?;
+    client.run("privacy erase member:cat --yes")?;
     assert!(!export_has(client, "ann", "erased")?);
     assert!(export_has(client, "ann", "kept")?);
-    run(client, "privacy purge --wait")?;
+    client.run("privacy purge --wait")?;
     wait_for_removal(&server, "erased", "kept")?;
 
-    run(client, "table delete orders")?;
+    client.run("table delete orders")?;
     let index = &orders["index"];
-    run(client, &format!("trash restore orders --index {index}"))?;
-    run(client, "trash restore items")?;
+    client.run(&format!("trash restore orders --index {index}"))?;
+    client.run("trash restore items")?;
     let found = client.ask(&["sql", "SELECT item_id FROM items ORDER BY item_id"])?;
     assert_eq!(found["rows"], json!([{"item_id": 3}, {"item_id": 4}]));
     Ok(())

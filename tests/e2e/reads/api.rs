@@ -19,6 +19,7 @@ use tagma_proto::{
         sql::v1::{QueryRequest, sql_service_client::SqlServiceClient},
     },
 };
+use tagma_tests::harness::request_with_token;
 use tonic::{Code, Request, Status};
 
 pub(crate) struct Api {
@@ -83,12 +84,7 @@ impl Api {
     }
 
     fn request<T>(&self, message: T) -> Result<Request<T>> {
-        let mut request = Request::new(message);
-        if let Some(token) = &self.token {
-            let bearer = format!("Bearer {token}").parse()?;
-            request.metadata_mut().insert("authorization", bearer);
-        }
-        Ok(request)
+        request_with_token(self.token.as_deref(), message)
     }
 
     /// An empty text stands for a segment without an expression.

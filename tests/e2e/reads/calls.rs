@@ -1,6 +1,6 @@
 //! Each call against one small data set whose results are known.
 
-use std::{fmt::Write, fs};
+use std::fmt::Write;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -96,19 +96,14 @@ struct Shop {
 impl Shop {
     fn start(definitions: &str) -> Result<Self> {
         let server = Server::start_with(&["--shards", "3"])?;
-        let path = server.folder().join("definitions.yaml");
-        fs::write(&path, definitions)?;
-        let client = server.client();
-        client.ask(&["apply", "-f", &path.to_string_lossy()])?;
-        let api = Api::new(client.endpoint(), None);
+        server.apply(definitions)?;
+        let api = Api::new(server.client().endpoint(), None);
         Ok(Self { server, api })
     }
 
     fn load(&self, table: &str, rows: &str) -> Result<Value> {
-        let path = self.server.folder().join(format!("{table}.csv"));
-        fs::write(&path, rows)?;
         let client = self.server.client();
-        let report = client.ask(&["load", &path.to_string_lossy(), "--table", table])?;
+        let report = self.server.load(table, &format!("{table}.csv"), rows)?;
         client.ask(&["count", "TRUE", "--linearizable"])?;
         Ok(report)
     }

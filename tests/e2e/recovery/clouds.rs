@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Result, ensure};
-use tagma_tests::harness::{Server, free_address, wait_until};
+use tagma_tests::harness::{Server, free_address, wait_for_ok};
 
 use super::orders::Orders;
 use super::versioning::warnings;
@@ -115,9 +115,7 @@ fn azure_storage_holds_a_cluster_and_soft_delete_is_reported() -> Result<()> {
         .stdout(Stdio::null())
         .spawn()
         .map(Azurite)?;
-    wait_until("Azurite listens", || {
-        Ok(TcpStream::connect(address).map_err(|error| error.to_string()))
-    })?;
+    wait_for_ok("Azurite listens", || TcpStream::connect(address))?;
     let endpoint = format!("http://{address}");
     let variables = [
         ("AZURITE_BLOB_STORAGE_URL", endpoint.as_str()),

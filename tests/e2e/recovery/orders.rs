@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_core::time::print_timestamp;
-use tagma_tests::harness::Client;
+use tagma_tests::harness::{Client, write_file};
 
 use super::site::Site;
 
@@ -73,30 +73,28 @@ impl Orders {
     }
 
     pub(super) fn apply(&self, documents: &str) -> Result<Value> {
-        let path = self.directory.join("documents.yaml");
-        fs::write(&path, documents)?;
-        self.client.ask(&["apply", "-f", &path.to_string_lossy()])
+        let path = write_file(&self.directory, "documents.yaml", documents)?;
+        self.client.ask(&["apply", "-f", &path])
     }
 
     /// Runs a command whose arguments have no spaces.
     pub(super) fn run(&self, line: &str) -> Result<Value> {
-        self.client.ask(&Vec::from_iter(line.split(' ')))
+        self.client.run(line)
     }
 
     pub(super) fn load(&self, file: u64) -> Result<Value> {
         let now = print_timestamp(UNIX_EPOCH.elapsed()?.as_micros().try_into()?);
         let rows =
             (1..=PEOPLE).map(|n| format!("p{file}-{n}@example.com,{now},{n},{file},p{file}-{n}"));
-        let path = self.directory.join(format!("orders-{file}.csv"));
-        fs::write(
-            &path,
-            format!(
+        let path = write_file(
+            &self.directory,
+            &format!("orders-{file}.csv"),
+            &format!(
                 "email,paid_at,amount,file,contact\n{}\n",
                 Vec::from_iter(rows).join("\n")
             ),
         )?;
-        self.client
-            .ask(&["load", &path.to_string_lossy(), "--table", "orders"])
+        self.client.ask(&["load", &path, "--table", "orders"])
     }
 
     /// The column `n` of a query's first row.

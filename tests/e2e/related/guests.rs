@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde_json::{Value, json};
 use tagma_proto::pb::insight::v1::SuggestValuesRequest;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::wait_for_value;
 
 use super::shop::{
     EVENT, ITEMS, ORDER_HEADER, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_text, list,
@@ -163,10 +163,11 @@ fn a_table_rejects_rows_without_a_customer_until_it_keeps_guests() -> Result<()>
     assert_eq!(shop.sales(&["--split=sku"])?, SALES_BY_SKU);
     shop.run("dead-letter replay")?;
     // A replay does not wait for the lines.
-    wait_until("the lines have joined the guests' orders", || {
-        let sales = shop.sales(&["--split=sku"])?;
-        Ok((sales == SALES_WITH_GUESTS).then_some(()).ok_or(sales))
-    })?;
+    wait_for_value(
+        "the lines have joined the guests' orders",
+        SALES_WITH_GUESTS,
+        || shop.sales(&["--split=sku"]),
+    )?;
     assert_eq!(shop.client.count("TRUE")?, 3);
     Ok(())
 }

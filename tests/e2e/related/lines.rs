@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use serde_json::json;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::wait_for_value;
 
 use super::shop::{
     EVENT, ITEMS, ORDER_HEADER, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_no_text, expect_text,
@@ -85,9 +85,8 @@ fn a_live_tag_follows_the_status_of_a_parent() -> Result<()> {
     shop.apply(&[LIVE_TAG])?;
     shop.run("tag run")?;
     let expect_amounts = |expected: &str| {
-        wait_until(&format!("the tag has {expected}"), || {
-            let found = shop.sql("SELECT tea FROM people WHERE tea > 0 ORDER BY tea")?;
-            Ok((found == expected).then_some(()).ok_or(found))
+        wait_for_value(&format!("the tag has {expected}"), expected, || {
+            shop.sql("SELECT tea FROM people WHERE tea > 0 ORDER BY tea")
         })
     };
     expect_amounts("50")?;

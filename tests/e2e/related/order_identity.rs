@@ -1,7 +1,7 @@
 //! An order keeps its identity across people and guests: in two sources, and for its refunds.
 
 use anyhow::Result;
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::wait_for_value;
 
 use super::shop::Shop;
 
@@ -76,9 +76,8 @@ fn a_source_with_a_copy_of_every_order_adds_nothing() -> Result<()> {
                 m3,2025-03-01,S2,paid,500\nm3,2025-03-03,S1,paid,-1\nm3,2025-03-03,R,paid,-50\n";
     shop.load("till", &format!("{HEADER}{rows}{till}"))?;
     shop.apply(&[&sources])?;
-    wait_until("the orders are matched", || {
-        let totals = shop.totals("sales orders")?;
-        Ok((totals == "100927 100104").then_some(()).ok_or(totals))
+    wait_for_value("the orders are matched", "100927 100104", || {
+        shop.totals("sales orders")
     })?;
     shop.expect_warnings(&["refunds of `till`", "refunds of `web`"])?;
     let returned = "SELECT sum(refund) AS n FROM purchase WHERE occurrence = 'R'";
@@ -174,8 +173,7 @@ fn a_sum_of_a_renamed_order_amount_is_rejected() -> Result<()> {
         "WITH a AS (SELECT order_amount AS x FROM purchase), b AS (SELECT x AS y FROM a) \
          SELECT sum(y) FROM b",
     ] {
-        let refused = shop.client.refused(&["sql", sql])?;
-        assert!(refused.message.contains("order_amount"), "{refused:?}");
+        shop.client.fails_with(&["sql", sql], "order_amount")?;
     }
     let once = "SELECT sum(whole) AS n FROM (SELECT occurrence, max(order_amount) AS whole \
                 FROM purchase GROUP BY occurrence) AS t";

@@ -131,13 +131,10 @@ fn a_parent_and_its_child_cannot_be_separated() -> Result<()> {
     let parent = "parent: {table: orders, on: {order_id: order_id}}";
     let own_person = "kind: keyed\nkey_scope: table\nidentifiers: {member: member}";
     let file = shop.file("changed.yaml", &TABLES.replace(parent, own_person))?;
-    let error = shop.client.refused(&["apply", "-f", &file])?;
-    ensure!(
-        error
-            .message
-            .contains("cannot be added, changed or removed"),
-        "{error:?}"
-    );
+    shop.client.fails_with(
+        &["apply", "-f", &file],
+        "cannot be added, changed or removed",
+    )?;
     assert_eq!(shop.items()?, "1, 2, 3, 4, 5");
     Ok(())
 }

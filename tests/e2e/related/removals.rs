@@ -1,8 +1,8 @@
 //! Undo, erasure and expiry reach lines through their orders, and remove no other line.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use chrono::{Days, Utc};
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::wait_for_value;
 
 use super::shop::{EVENT, ITEMS, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_no_text, expect_text};
 
@@ -182,13 +182,12 @@ fn restored_lines_follow_what_happened_to_their_orders_meanwhile() -> Result<()>
     shop.run("table delete orders")?;
     shop.run("privacy erase member:cat --yes")?;
 
-    let early = shop.client.refused(&["trash", "restore", "items"])?;
-    ensure!(early.message.contains("`orders` first"), "{early:?}");
+    shop.client
+        .fails_with(&["trash", "restore", "items"], "`orders` first")?;
     shop.run("trash restore orders")?;
     shop.run("trash restore items")?;
-    wait_until("the lines of order 1 have moved", || {
-        let items = shop.items_of("bob")?;
-        Ok((items == "1, 2, 4").then_some(()).ok_or(items))
+    wait_for_value("the lines of order 1 have moved", "1, 2, 4", || {
+        shop.items_of("bob")
     })?;
     assert_eq!(shop.items()?, "1, 2, 3, 4");
     assert_eq!(shop.load_items("5,4,tea,7\n6,2,lid,1\n")?["suppressed"], 1);

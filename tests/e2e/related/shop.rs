@@ -1,10 +1,10 @@
 //! A server with a small shop, and its results as short texts.
 
-use std::{collections::BTreeMap, fs};
+use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server, wait_until};
+use tagma_tests::harness::{Client, Server, wait_until, write_file};
 use tempfile::TempDir;
 
 const FLAGS: [&str; 2] = ["--shards=3", "--timezone=UTC"];
@@ -101,9 +101,8 @@ impl Shop {
     /// As [`Shop::start`], with authentication. The client is an administrator.
     pub(super) fn start_with_auth(documents: &[&str]) -> Result<Self> {
         let files = tempfile::tempdir()?;
-        let token_file = files.path().join("admin-token");
-        fs::write(&token_file, ADMIN_TOKEN)?;
-        let token_flag = format!("--admin-token-file={}", token_file.display());
+        let token_file = write_file(files.path(), "admin-token", ADMIN_TOKEN)?;
+        let token_flag = format!("--admin-token-file={token_file}");
         let flags = [&FLAGS[..], &["--auth", token_flag.as_str()]].concat();
         let mut server = Server::launch_with(&flags, None)?;
         let client = server.client().with_token(Some(ADMIN_TOKEN));
@@ -131,14 +130,12 @@ impl Shop {
 
     /// Runs a command whose arguments are separated by spaces.
     pub(super) fn run(&self, command: &str) -> Result<Value> {
-        self.client.ask(&Vec::from_iter(command.split(' ')))
+        self.client.run(command)
     }
 
     /// Writes a file and returns its path.
     pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.files.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
+        write_file(self.files.path(), name, text)
     }
 
     pub(super) fn apply(&self, documents: &[&str]) -> Result<Value> {

@@ -1,7 +1,5 @@
 //! A server, and the calls that these tests make to it.
 
-use std::fs;
-
 use anyhow::{Context, Result};
 use serde_json::Value as Json;
 use tagma_proto::channel::connect;
@@ -74,9 +72,8 @@ impl Api {
     }
 
     pub(super) fn apply(&self, documents: &str) -> Result<()> {
-        let file = self.server.folder().join("definitions.yaml");
-        fs::write(&file, documents)?;
-        self.ask(&["apply", "-f", &file.to_string_lossy()])?;
+        let file = self.server.file("definitions.yaml", documents)?;
+        self.ask(&["apply", "-f", &file])?;
         Ok(())
     }
 

@@ -1,9 +1,6 @@
 //! Repeated dumps through the command line: their time, their undo and the list of their loads.
 
-use std::{
-    fs,
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -31,9 +28,8 @@ fn now() -> Result<String> {
 }
 
 fn replace(api: &Api, rows: &str, taken_at: &str) -> Result<Value> {
-    let file = api.server.folder().join("dump.csv");
-    fs::write(&file, format!("who,k,points\n{rows}"))?;
-    let file = file.to_string_lossy();
+    let text = format!("who,k,points\n{rows}");
+    let file = api.server.file("dump.csv", &text)?;
     api.server.client().ask(&[
         "load",
         &file,

@@ -1,11 +1,10 @@
 //! An erased person is in no result of any holder of a shard, and takes their keys along.
 
-use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Cluster, Flags};
+use tagma_tests::harness::{Client, Cluster, Flags, write_file};
 
 use crate::cluster::held_twice;
 
@@ -54,8 +53,7 @@ struct Shop {
 
 impl Shop {
     fn file(&self, name: &str, text: &str) -> Result<String> {
-        fs::write(self.folder.join(name), text)?;
-        Ok(self.folder.join(name).to_string_lossy().into_owned())
+        write_file(&self.folder, name, text)
     }
 
     fn load(&self, table: &str, rows: &str) -> Result<Value> {

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, ffi::OsString, fs};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Cluster, Flags, wait_until};
+use tagma_tests::harness::{Cluster, Flags, wait_until, write_file};
 
 const ORDERS: &str = "identifier: crm
 ---
@@ -40,9 +40,7 @@ impl Shop {
     }
 
     fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.0.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        write_file(self.0.folder(), name, text)
     }
 
     fn apply(&self, documents: &str) -> Result<Value> {

@@ -4,22 +4,19 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::{Server, wait_for_value};
 
 fn start(table: &str, memory: &str) -> Result<Server> {
     let server = Server::start_with(&["--shards=1", "--sql-memory=1GiB", memory])?;
-    let file = server.folder().join("t.yaml").display().to_string();
-    fs::write(&file, format!("table: t\nkey: [k]\n{table}"))?;
-    server.client().ask(&["apply", "-f", &file])?;
+    server.apply(&format!("table: t\nkey: [k]\n{table}"))?;
     Ok(server)
 }
 
 /// Loads 1,500 rows of `width` bytes.
 fn load(server: &Server, width: usize, flags: &[&str]) -> Result<Value> {
-    let file = server.folder().join("t.csv").display().to_string();
     let text = "x".repeat(width);
     let rows = String::from_iter((0..1_500).map(|key| format!("p{key},{key},{text}\n")));
-    fs::write(&file, format!("who,k,v\n{rows}"))?;
+    let file = server.file("t.csv", &format!("who,k,v\n{rows}"))?;
     server
         .client()
         .ask(&[&["load", &file, "--table=t"][..], flags].concat())
@@ -50,9 +47,8 @@ fn keyed_writes_stop_on_a_failing_disk_and_resume_after_its_repair() -> Result<(
                  columns: {k: int, v: text}\n---\nidentifier: crm";
     let server = start(table, "--memory=256MiB")?;
     let until_failing = |operations: f64| {
-        wait_until("the metric of key files", || {
-            let value = server.metric("tagma_key_files_failing")?;
-            Ok((value == operations).then_some(()).ok_or(value.to_string()))
+        wait_for_value("the metric of key files", operations, || {
+            server.metric("tagma_key_files_failing")
         })
     };
     let directory = server.data().join("coordinator/keys");

@@ -1,17 +1,11 @@
 //! Killed between any two steps of resolving people anew, the next leader finishes it, once.
 
-use std::fs;
-use std::os::unix::process::ExitStatusExt;
-
 use anyhow::{Result, ensure};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::has_crash_points;
 
 use super::preview::{FREE, compare, foretell, start};
 use crate::undo::sight::look;
-
-/// How a crash point ends a process.
-const SIGKILL: i32 = 9;
 
 #[test]
 fn a_crash_while_people_are_resolved_anew_changes_no_answer() -> Result<()> {
@@ -24,9 +18,8 @@ fn a_crash_while_people_are_resolved_anew_changes_no_answer() -> Result<()> {
     let rows: String = (0..60)
         .map(|n| format!(",c{n},m{},{n},r1\n", n / 3))
         .collect();
-    let path = folder.join("orders.csv");
-    fs::write(&path, format!("phone,card,mail,amount,code\n{rows}"))?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])?;
+    let text = format!("phone,card,mail,amount,code\n{rows}");
+    server.load("orders", "orders.csv", &text)?;
     let one = look(&client, &folder)?;
     let mut apart = None;
     for (number, point) in (0..).zip(CRASH_POINTS.iter().filter(|n| n.starts_with("reresolve."))) {
@@ -37,16 +30,7 @@ fn a_crash_while_people_are_resolved_anew_changes_no_answer() -> Result<()> {
             FREE
         };
         let foretold = foretell(&client, &folder, said)?;
-        server.process().stop()?;
-        server.relaunch(Some(&format!("{point}=1*return")))?;
-        server.wait_ready()?;
-        let process = server.process();
-        client.try_ask(&["identity", "re-resolve"], || {
-            Ok(process.ended()?.is_some())
-        })?;
-        let status = server.process().wait()?;
-        ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
-        server.restart()?;
+        server.crash_during(point, &["identity", "re-resolve"])?;
         // It goes on by itself, and may have ended before it is asked for.
         let done = client.ask(&["identity", "re-resolve"])?;
         if done["people_changed"] != 0 {

@@ -44,22 +44,11 @@ pub(super) fn sha256(text: &str) -> String {
 }
 
 pub(super) fn ask(server: &Server, command: &str) -> Result<Value> {
-    server.client().ask(&Vec::from_iter(command.split(' ')))
-}
-
-pub(super) fn file(server: &Server, name: &str, text: &str) -> Result<String> {
-    let path = server.folder().join(name);
-    fs::write(&path, text)?;
-    Ok(path.display().to_string())
-}
-
-pub(super) fn apply(server: &Server, documents: &str) -> Result<Value> {
-    let path = file(server, "documents.yaml", documents)?;
-    ask(server, &format!("apply -f {path}"))
+    server.client().run(command)
 }
 
 pub(super) fn load(server: &Server, table: &str, name: &str, text: &str) -> Result<Value> {
-    let path = file(server, &format!("{name}.csv"), text)?;
+    let path = server.file(&format!("{name}.csv"), text)?;
     let arguments = ["load", &path, "--table", table];
     Ok(server.client().load_even_if_rejected(&arguments)?["loads"][0].take())
 }
@@ -103,10 +92,10 @@ impl Pair {
         let flags = ["--shards", "3", "--flush-rows", "9"];
         let (plain, hashed) = (Server::start_with(&flags)?, Server::start_with(&flags)?);
         let definitions = DEFINITIONS.replace("LIMIT", limit);
-        apply(&plain, &definitions.replace("BUYER_PHONE", "phone"))?;
+        plain.apply(&definitions.replace("BUYER_PHONE", "phone"))?;
         let form = if is_late { UNLINKED } else { FORM }.replace("LIMIT", limit);
         let definitions = definitions.replace("BUYER_PHONE", "phone_sha");
-        apply(&hashed, &format!("{definitions}---\n{form}"))?;
+        hashed.apply(&format!("{definitions}---\n{form}"))?;
         Ok(Self {
             plain,
             hashed,
@@ -144,7 +133,7 @@ impl Pair {
 
     /// Declares the form. If it can, it kills the server after the first shard has its digests.
     fn declare(&mut self) -> Result<()> {
-        let path = file(&self.hashed, "form.yaml", FORM)?;
+        let path = self.hashed.file("form.yaml", FORM)?;
         let server = &mut self.hashed;
         let planned = ask(server, &format!("plan -f {path}"))?;
         ensure!(planned["people"]["merged"].as_u64() > Some(0), "{planned}");
@@ -159,7 +148,7 @@ impl Pair {
         ensure!(status.signal() == Some(9), "{status}");
         server.restart()?;
         // This is rejected until the job, which continues by itself, has finished.
-        let changed = file(server, "buyer.yaml", "{identifier: buyer, priority: 4}")?;
+        let changed = server.file("buyer.yaml", "{identifier: buyer, priority: 4}")?;
         server.client().until_done(&["apply", "-f", &changed])?;
         Ok(())
     }

@@ -5,7 +5,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::Server;
 
-use super::hashed::{apply, ask, file, load, sha256};
+use super::hashed::{ask, load, sha256};
 
 const DEFINITIONS: &str = "
 {identifier: card, priority: 1}
@@ -67,7 +67,7 @@ fn person(server: &Server, value: u32) -> Result<Option<Value>> {
 #[test]
 fn a_phone_number_and_its_digest_are_treated_alike() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    apply(&server, DEFINITIONS)?;
+    server.apply(DEFINITIONS)?;
     let mut members = Vec::from_iter((1..=5).map(|value| ("", number(value))));
     members.extend(["s1", "s2", "s3", "s4"].map(|card| (card, number(90))));
     add(&server, "members", &members)?;
@@ -86,44 +86,43 @@ fn a_phone_number_and_its_digest_are_treated_alike() -> Result<()> {
     // The person who refused before the declaration was erased, and has returned by the digest.
     let purposes = ask(&server, "privacy purposes")?;
     ensure!(purposes["purposes"][1]["people"] == 1, "{purposes}");
-    let refused = server.client().refused(&[
-        "deliver",
-        "TRUE",
-        "--channel=texts",
-        "--content=text=Hi",
-        "--dry-run",
-    ])?;
-    ensure!(refused.message.contains("digests"), "{refused:?}");
-    let plain = file(
-        &server,
-        "a.yaml",
-        "{identifier: phone_sha, normalize: sha256}",
+    server.client().fails_with(
+        &[
+            "deliver",
+            "TRUE",
+            "--channel=texts",
+            "--content=text=Hi",
+            "--dry-run",
+        ],
+        "digests",
     )?;
-    let refused = server.client().refused(&["apply", "-f", &plain])?;
-    ensure!(refused.kind == "conflict", "{refused:?}");
+    let plain = server.file("a.yaml", "{identifier: phone_sha, normalize: sha256}")?;
+    server
+        .client()
+        .fails_as(&["apply", "-f", &plain], "conflict")?;
     Ok(())
 }
 
 fn digests_wait_for_a_confirmation(server: &Server) -> Result<()> {
     let is_held = |documents: &str| -> Result<bool> {
-        let path = file(server, "held.yaml", documents)?;
+        let path = server.file("held.yaml", documents)?;
         let refused = server.client().refused(&["apply", "-f", &path])?;
         Ok(refused.kind == "conflict" && refused.message.contains("`confirmed: true`"))
     };
     ensure!(is_held(&format!("{FORMS}---{MARKETPLACE}"))?);
-    let applied = apply(server, FORMS)?;
+    let applied = server.apply(FORMS)?;
     ensure!(applied["reresolution"]["people_merged"] == 0, "{applied}");
     ensure!(is_held(MARKETPLACE)?);
     ask(server, &format!("privacy erase --yes phone:{}", number(5)))?;
     let confirmed = FORMS.replace("national", "national, confirmed: true");
-    let applied = apply(server, &format!("{confirmed}---{MARKETPLACE}"))?;
+    let applied = server.apply(&format!("{confirmed}---{MARKETPLACE}"))?;
     ensure!(!applied.to_string().contains("re-resolve"), "{applied}");
     assert_eq!(
         add(server, "orders", &[("", digest(5))])?,
         json!([0, 0, 1, 0])
     );
     // A document without the key keeps the confirmation.
-    let again = apply(server, FORMS)?;
+    let again = server.apply(FORMS)?;
     ensure!(!again.to_string().contains("\"changed\""), "{again}");
     Ok(())
 }
@@ -152,7 +151,7 @@ fn either_form_finds_a_person(server: &Server) -> Result<()> {
     let numbers = format!("phone\n{}\n{}\n", number(1), number(11));
     let digests = format!("phone_sha\n{}\n{}\n", digest(3), digest(12));
     for (kind, text) in [("phone", numbers), ("phone_sha", digests)] {
-        let path = file(server, "list.csv", &text)?;
+        let path = server.file("list.csv", &text)?;
         let create = format!("list create of_{kind} --file {path} --id {kind}");
         let created = ask(server, &create)?.to_string();
         ensure!(created.contains("\"identifiers\":2"), "{created}");

@@ -1,7 +1,5 @@
 //! Rules that are tightened and loosened, by hand.
 
-use std::fs;
-
 use anyhow::{Result, ensure};
 use serde_json::json;
 
@@ -17,12 +15,8 @@ fn a_limit_that_is_tightened_splits_and_one_that_is_loosened_merges() -> Result<
     // Ten households: two cards that share a mail each. And ten people of their own.
     let rows = (0..20).map(|n| format!(",c{n},m{},{n},r1\n", n / 2));
     let own = (20..30).map(|n| format!("p{n},c{n},,{n},r1\n"));
-    let path = folder.join("orders.csv");
-    fs::write(
-        &path,
-        format!("{HEADING}{}", rows.chain(own).collect::<String>()),
-    )?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])?;
+    let text = format!("{HEADING}{}", rows.chain(own).collect::<String>());
+    server.load("orders", "orders.csv", &text)?;
     ensure!(client.count("TRUE")? == 20);
     let before = look(&client, &folder)?;
 
@@ -60,9 +54,7 @@ fn a_value_that_is_blocked_holds_nobody_together_any_more() -> Result<()> {
     let server = start(&["--shards", "2"], FREE)?;
     let (client, folder) = (server.client(), server.folder());
     let rows: String = (0..8).map(|n| format!("shop,c{n},,{n},r1\n")).collect();
-    let path = folder.join("orders.csv");
-    fs::write(&path, format!("{HEADING}{rows}"))?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])?;
+    server.load("orders", "orders.csv", &format!("{HEADING}{rows}"))?;
     ensure!(client.count("TRUE")? == 1);
     let before = look(client, folder)?;
     for said in ["blocked: [shop]", "blocked_patterns: ['sh.*']"] {
@@ -71,8 +63,7 @@ fn a_value_that_is_blocked_holds_nobody_together_any_more() -> Result<()> {
             done["people_split"] == 1 && client.count("TRUE")? == 8,
             "{done}"
         );
-        let unknown = client.refused(&["identity", "resolve", "phone:shop"])?;
-        ensure!(unknown.kind == "invalid", "{unknown:?}");
+        client.fails_as(&["identity", "resolve", "phone:shop"], "invalid")?;
         change(client, folder, FREE)?;
         ensure!(look(client, folder)? == before, "{said}");
     }
@@ -82,12 +73,12 @@ fn a_value_that_is_blocked_holds_nobody_together_any_more() -> Result<()> {
 #[test]
 fn how_a_type_is_normalised_cannot_change_and_the_plan_says_so() -> Result<()> {
     let server = start(&["--shards", "1"], FREE)?;
-    let path = server.folder().join("lower.yaml");
-    fs::write(&path, "identifier: mail\nnormalize: email\npriority: 3\n")?;
+    let path = server.file(
+        "lower.yaml",
+        "identifier: mail\nnormalize: email\npriority: 3\n",
+    )?;
     for verb in ["plan", "apply"] {
-        let refused = server
-            .client()
-            .refused(&[verb, "-f", &path.to_string_lossy()])?;
+        let refused = server.client().refused(&[verb, "-f", &path])?;
         ensure!(refused.kind == "conflict", "{verb}: {refused:?}");
         ensure!(
             refused.message.contains("declare a new identifier type"),

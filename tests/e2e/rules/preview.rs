@@ -1,11 +1,10 @@
 //! Identifier types with one rule or another, what a plan says of them, and the job that does it.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, write_file};
 
 use crate::undo::files::{DEFINITIONS, TYPES};
 
@@ -36,9 +35,7 @@ fn write(folder: &Path, said: Said) -> Result<String> {
         };
         text = text.replace(&head, &format!("{head}{unique}{line}\n"));
     }
-    let path = folder.join("rules.yaml");
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
+    write_file(folder, "rules.yaml", &text)
 }
 
 /// Lets other rules hold, and everybody be as they say; checks that a plan has foretold it, and

@@ -1,7 +1,6 @@
 //! Random files under rules that change, over 1, 3 and 8 shards: compared with a cluster that has
 //! had the newest rules from the start.
 
-use std::fs;
 use std::path::Path;
 use std::thread::{self, JoinHandle};
 
@@ -10,7 +9,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use tagma_tests::findings::{command, test_seed};
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, write_file};
 
 use super::preview::{FREE, Said, change, start};
 use crate::undo::files::{File, random_file};
@@ -75,9 +74,8 @@ fn live(shards: u16, seed: u64) -> Result<()> {
 }
 
 fn load(client: &Client, folder: &Path, number: usize, file: &File) -> Result<()> {
-    let path = folder.join(format!("{number}.csv"));
-    fs::write(&path, &file.text)?;
-    client.load_even_if_rejected(&["load", &path.to_string_lossy(), "--table", file.table])?;
+    let path = write_file(folder, &format!("{number}.csv"), &file.text)?;
+    client.load_even_if_rejected(&["load", &path, "--table", file.table])?;
     Ok(())
 }
 

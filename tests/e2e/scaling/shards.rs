@@ -113,7 +113,7 @@ impl Pair {
             recorded: Vec::new(),
             days: 0,
         };
-        pair.run(&["apply", "-f", &pair.file("shop.yaml", DOCUMENTS)?])?;
+        pair.run(&["apply", "-f", &pair.reference.file("shop.yaml", DOCUMENTS)?])?;
         pair.run(&["tag", "run"])?;
         pair.load("products", "all", "sku,brand\n0,a\n1,a\n2,a\n3,a\n4,a\n")?;
         pair.day()?;
@@ -125,14 +125,8 @@ impl Pair {
         retry(&self.client, words).map(drop)
     }
 
-    fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.reference.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
-    }
-
     fn load(&self, table: &str, name: &str, rows: &str) -> Result<()> {
-        let path = self.file(&format!("{table}-{name}.csv"), rows)?;
+        let path = self.reference.file(&format!("{table}-{name}.csv"), rows)?;
         self.run(&["load", &path, "--table", table])
     }
 
@@ -188,8 +182,7 @@ fn a_command_or_the_flag_adds_shards_and_new_people_fill_them() -> Result<()> {
     client.ask(&["cluster", "scale", "--shards=6", "--wait"])?;
     pair.day()?;
     assert_eq!(people_by_shard(&client)?, [8, 8, 4, 4, 4, 4]);
-    let fewer = client.refused(&["cluster", "scale", "--shards=5"])?.message;
-    ensure!(fewer.contains("cannot be removed"), "{fewer}");
+    client.fails_with(&["cluster", "scale", "--shards=5"], "cannot be removed")?;
 
     server.set_flags(&["--shards=2", "--flush-interval=50ms"]);
     server.restart()?;

@@ -11,6 +11,7 @@ use std::{
 use anyhow::{Context, Result, anyhow, ensure};
 use tagma_tests::harness::{
     Authority, Client, Gates, Process, Program, free_address, has_crash_points, wait_until,
+    write_file,
 };
 use tokio::runtime::Runtime;
 use tokio_postgres::Client as Session;
@@ -197,19 +198,18 @@ impl Nodes {
              export: lake\ndestination: {{location: {}/out}}\nidentifiers: [member]\nkeep: 10\n",
             self.directory.display()
         );
-        let file = self.directory.join("all.yaml");
-        fs::write(&file, documents)?;
-        let apply = ["apply", "-f", &file.to_string_lossy()];
+        let file = write_file(&self.directory, "all.yaml", &documents)?;
+        let apply = ["apply", "-f", &file];
         self.admin.until_done(&apply)?;
         self.load(0..PEOPLE)?;
         (0..COORDINATORS).try_for_each(|node| self.wait_for_count(&self.log_in(node)?, PEOPLE))
     }
 
     fn load(&self, numbers: std::ops::Range<usize>) -> Result<()> {
-        let file = self.directory.join(format!("rows-{}.csv", numbers.start));
-        let lines = Vec::from_iter(numbers.map(|n| format!("M{n},{n}\n")));
-        fs::write(&file, format!("member,n\n{}", lines.concat()))?;
-        let load = ["load", &file.to_string_lossy(), "--table", "members"];
+        let name = format!("rows-{}.csv", numbers.start);
+        let lines = String::from_iter(numbers.map(|n| format!("M{n},{n}\n")));
+        let file = write_file(&self.directory, &name, &format!("member,n\n{lines}"))?;
+        let load = ["load", &file, "--table", "members"];
         self.admin.until_done(&load).map(drop)
     }
 

@@ -1,10 +1,10 @@
 //! A server whose customers have tags of every kind, segments, and a few merges.
 
-use std::{fmt::Write, fs, path::PathBuf};
+use std::{fmt::Write, path::PathBuf};
 
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, words, write_file};
 use tempfile::TempDir;
 
 const DEFINITIONS: &str = "
@@ -94,22 +94,17 @@ impl Shop {
     }
 
     pub(super) fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.files.path().join(name);
-        fs::write(&path, text)?;
-        Ok(path.display().to_string())
+        write_file(self.files.path(), name, text)
     }
 
     /// Runs a command whose arguments have no spaces.
     pub(super) fn run(&self, command: &str) -> Result<Value> {
-        self.server
-            .client()
-            .ask(&Vec::from_iter(command.split(' ')))
+        self.server.client().run(command)
     }
 
     /// The message of a command that must fail.
     pub(super) fn error(&self, command: &str) -> Result<String> {
-        let arguments = Vec::from_iter(command.split(' '));
-        Ok(self.server.client().refused(&arguments)?.message)
+        Ok(self.server.client().refused(&words(command))?.message)
     }
 
     pub(super) fn apply(&self, documents: &str) -> Result<Value> {

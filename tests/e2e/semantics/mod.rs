@@ -3,11 +3,10 @@
 
 mod people;
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, write_file};
 
 use people::{AS_OF, DEFINITIONS, MEMBERS, WATERFALL, events, likes};
 
@@ -26,12 +25,7 @@ fn the_examples_of_the_language_mean_what_they_say() -> Result<()> {
 
 /// Loads the people, applies the documents, runs the tags.
 fn define(client: &Client, folder: &Path) -> Result<()> {
-    let write = |name: &str, text: &str| -> Result<String> {
-        let path = folder.join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    };
-    let members = write("members.csv", MEMBERS)?;
+    let members = write_file(folder, "members.csv", MEMBERS)?;
     let load = [
         "load",
         &members,
@@ -41,20 +35,20 @@ fn define(client: &Client, folder: &Path) -> Result<()> {
         "attributes",
     ];
     client.ask(&[&load[..], &["--id", "crm_id", "--create"]].concat())?;
-    let likes = write("likes.csv", &likes())?;
+    let likes = write_file(folder, "likes.csv", &likes())?;
     client.ask(&[
         "load", &likes, "--table", "likes", "--id", "crm_id", "--create",
     ])?;
-    let events = write("events.csv", &events())?;
+    let events = write_file(folder, "events.csv", &events())?;
     let load = [
         "load", &events, "--table", "events", "--id", "crm_id", "--create",
     ];
     client.ask(&[&load[..], &["--time", "ts", "--event", "event"]].concat())?;
-    let definitions = write("definitions.yaml", DEFINITIONS)?;
+    let definitions = write_file(folder, "definitions.yaml", DEFINITIONS)?;
     client.ask(&["apply", "-f", &definitions])?;
-    let documents = write("documents.yaml", DOCUMENTS)?;
+    let documents = write_file(folder, "documents.yaml", DOCUMENTS)?;
     let known = without_later_keys(client, &documents)?;
-    let documents = write("documents.yaml", &known)?;
+    let documents = write_file(folder, "documents.yaml", &known)?;
     client.ask(&["apply", "-f", &documents])?;
     client.ask(&["tag", "run", "--as-of", AS_OF])?;
     Ok(())

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{binary, free_address};
+use tagma_tests::harness::{binary, free_address, write_file};
 
 use super::node::{Node, mount_key};
 
@@ -70,9 +70,8 @@ fn check_product_metrics(server: &Node, directory: &Path) -> Result<()> {
     server.wait_for_metric("tagma_ingest_rows_total", Some(3.0))?;
     server.wait_for_metric("tagma_ingest_people_created_total", Some(2.0))?;
 
-    let tags = directory.join("tags.yaml");
-    fs::write(&tags, TAGS)?;
-    client.ask(&["apply", "-f", &tags.to_string_lossy()])?;
+    let tags = write_file(directory, "tags.yaml", TAGS)?;
+    client.ask(&["apply", "-f", &tags])?;
     client.ask(&["tag", "run", "visits", "--as-of", "2024-02-01T00:00:00Z"])?;
     let mut failing = Command::new(binary()?);
     failing.args(["tag", "run", "broken", "--endpoint", client.endpoint()]);

@@ -1,11 +1,10 @@
 //! What is done with the shop. Every step may be repeated and is then already done.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tagma_tests::harness::Client;
+use tagma_tests::harness::{Client, write_file};
 
 use super::definitions::{TABLES, TAGS};
 use super::orders::{ORDERS, write_orders};
@@ -23,8 +22,8 @@ pub(crate) fn steps(folder: &Path, file: u64) -> Result<Vec<Step>> {
 
 /// As [`steps`], with so many orders in the file.
 pub(crate) fn steps_of(rows: u64, folder: &Path, file: u64) -> Result<Vec<Step>> {
-    let tables = write(folder, "tables.yaml", TABLES)?;
-    let tags = write(folder, "tags.yaml", TAGS)?;
+    let tables = write_file(folder, "tables.yaml", TABLES)?;
+    let tags = write_file(folder, "tags.yaml", TAGS)?;
     let orders = write_orders(folder, file, rows)?
         .to_string_lossy()
         .into_owned();
@@ -59,10 +58,4 @@ pub(crate) fn run_tags(client: &Client) -> Result<u64> {
     let run = client.ask(&["tag", "run"])?;
     let index = run["index"].as_u64();
     index.with_context(|| format!("no index in {run}"))
-}
-
-fn write(folder: &Path, name: &str, text: &str) -> Result<String> {
-    let path = folder.join(name);
-    fs::write(&path, text)?;
-    Ok(path.to_string_lossy().into_owned())
 }

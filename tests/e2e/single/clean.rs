@@ -2,16 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
 use tagma_tests::harness::{Server, has_crash_points};
 
 use crate::shop::{Expected, Step, check, define, steps};
-
-/// How a crash point ends a process.
-const SIGKILL: i32 = 9;
 
 #[test]
 fn what_a_crash_has_left_behind_is_deleted() -> Result<()> {
@@ -60,8 +56,7 @@ fn crash(server: &mut Server, point: &str, steps: &[Step]) -> Result<()> {
             client.try_ask(&arguments, || Ok(process.ended()?.is_some()))?;
         }
     }
-    let status = server.process().wait()?;
-    ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
+    server.process().wait_for_crash(point)?;
     Ok(())
 }
 

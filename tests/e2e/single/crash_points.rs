@@ -163,8 +163,7 @@ fn by_itself(server: &mut Server, point: &str, file: &mut u64) -> Result<u64> {
     if server.ready_or_ended()? {
         bring(server, files.clone())?;
     }
-    let status = server.process().wait()?;
-    ensure!(status.signal() == Some(SIGKILL), "it ended with {status}");
+    server.process().wait_for_crash(point)?;
     recover(server, files)?;
     server.process().stop()?;
     Ok(0)

@@ -11,9 +11,8 @@ use tagma_tests::harness::{Client, Server, wait_until};
 #[test]
 fn without_room_on_its_disk_a_server_answers_and_takes_nothing() -> Result<()> {
     let mut server = Server::start_with(&["--keep-free", "1000000GiB"])?;
-    let file = server.folder().join("all.yaml");
-    fs::write(&file, "segment: everyone\nexpr: 'TRUE'\n")?;
-    let apply = ["apply", "-f", &file.to_string_lossy()];
+    let file = server.file("all.yaml", "segment: everyone\nexpr: 'TRUE'\n")?;
+    let apply = ["apply", "-f", &file];
     let refused = server.client().with_timeout("2s").refused(&apply)?;
     ensure!(refused.kind == "exhausted", "{refused:?}");
     ensure!(refused.message.contains("the disk of "), "{refused:?}");
@@ -30,9 +29,7 @@ fn without_room_on_its_disk_a_server_answers_and_takes_nothing() -> Result<()> {
 fn a_shard_stands_still_before_a_damaged_entry_until_it_may_skip_it() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "1", "--flush-interval", "1h"])?;
     let client = server.client().clone();
-    let file = server.folder().join("visits.csv");
-    fs::write(&file, "crm_id,city\n1,Aberdeen\n2,Bergen\n")?;
-    let file = file.to_string_lossy();
+    let file = server.file("visits.csv", "crm_id,city\n1,Aberdeen\n2,Bergen\n")?;
     client.ask(&[
         "load", &file, "--table", "visits", "--id", "crm_id", "--create",
     ])?;

@@ -73,9 +73,7 @@ fn load(server: &Server, people: u64) -> Result<()> {
         let home = if person < 8 { "Dundee" } else { "Aberdeen" };
         writeln!(text, "c{person},Aberdeen,{home}")?;
     }
-    let file = server.folder().join(format!("visits-{people}.csv"));
-    fs::write(&file, text)?;
-    let file = file.to_string_lossy();
+    let file = server.file(&format!("visits-{people}.csv"), &text)?;
     let load = [
         "load", &file, "--table", "visits", "--id", "crm_id", "--create", "--append",
     ];

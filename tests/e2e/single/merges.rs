@@ -1,11 +1,10 @@
 //! People whom several sources know by different identifiers become one, and no row is lost.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, write_file};
 
 use crate::known_orders::{TAGS, tables};
 
@@ -16,12 +15,7 @@ const PEOPLE: u64 = 900;
 fn merged_people_are_counted_once_with_all_their_rows() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "3", "--flush-rows", "200"])?;
     let (client, folder) = (server.client().clone(), server.folder().to_owned());
-    apply(
-        &client,
-        &folder,
-        "tables",
-        &tables(&[("phone", ""), ("card", "")]),
-    )?;
+    server.apply(&tables(&[("phone", ""), ("card", "")]))?;
     let all = || 0..PEOPLE;
     load(
         &client,
@@ -36,7 +30,7 @@ fn merged_people_are_counted_once_with_all_their_rows() -> Result<()> {
         all().map(|n| format!(",c{n},1000")),
     )?;
     ensure!(client.count("TRUE")? == 2 * PEOPLE);
-    apply(&client, &folder, "tags", TAGS)?;
+    server.apply(TAGS)?;
     client.ask(&["tag", "run"])?;
     let before = client.ask(&["count", "orders = 1"])?;
     ensure!(before["count"] == 2 * PEOPLE, "{before}");
@@ -106,20 +100,14 @@ fn check(client: &Client, merged: u64) -> Result<()> {
     Ok(())
 }
 
-fn apply(client: &Client, folder: &Path, name: &str, text: &str) -> Result<Value> {
-    let path = folder.join(format!("{name}.yaml"));
-    fs::write(&path, text)?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])
-}
-
 fn load(
     client: &Client,
     folder: &Path,
     name: &str,
     rows: impl Iterator<Item = String>,
 ) -> Result<Value> {
-    let path = folder.join(format!("{name}.csv"));
     let rows: Vec<String> = rows.collect();
-    fs::write(&path, format!("phone,card,amount\n{}\n", rows.join("\n")))?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])
+    let text = format!("phone,card,amount\n{}\n", rows.join("\n"));
+    let path = write_file(folder, &format!("{name}.csv"), &text)?;
+    client.ask(&["load", &path, "--table", "orders"])
 }

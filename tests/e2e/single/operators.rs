@@ -1,8 +1,6 @@
 //! What an operator says about people holds: merged, parted, kept apart and merged again, with
 //! every row counted once, whatever ends the process in between.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_tests::harness::{Client, Server, has_crash_points, wait_until};
@@ -43,9 +41,7 @@ impl World {
     fn file(&mut self, extension: &str, text: &str) -> Result<String> {
         self.files += 1;
         let name = format!("{}.{extension}", self.files);
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        self.server.file(&name, text)
     }
 
     fn identity(&self, arguments: &[&str]) -> Result<Value> {
@@ -131,10 +127,9 @@ fn people_are_merged_parted_and_merged_again() -> Result<()> {
     let why = world.identity(&["explain", "phone:p1"])?;
     ensure!(why["merges"][0]["loser"] == loser, "{why}");
     ensure!(why["merges"][0]["undone_index"] == parted["index"], "{why}");
-    let again = world
+    world
         .client()
-        .refused(&["identity", "unmerge", "card:c1"])?;
-    ensure!(again.kind == "conflict", "{again:?}");
+        .fails_as(&["identity", "unmerge", "card:c1"], "conflict")?;
 
     // Kept apart: by a record, and by an operator who has not lifted that.
     world.load(&["p1,c1,2"])?;
@@ -144,10 +139,9 @@ fn people_are_merged_parted_and_merged_again() -> Result<()> {
     let merge = ["identity", "merge", "phone:p1", "card:c1"];
     ensure!(world.client().refused(&merge)?.kind == "conflict");
     world.identity(&["lift", "card:c1", "phone:p1"])?;
-    let again = world
+    world
         .client()
-        .refused(&["identity", "lift", "card:c1", "phone:p1"])?;
-    ensure!(again.kind == "conflict", "{again:?}");
+        .fails_as(&["identity", "lift", "card:c1", "phone:p1"], "conflict")?;
     world.load(&["p1,c1,3"])?;
     world.people(1)?;
     world.expect("card:c1", &["card:c1", "phone:p1"], (6, 121))?;
@@ -175,12 +169,12 @@ fn identifiers_are_unbound_attached_anew_and_joined_by_hand() -> Result<()> {
     let unbound = world.identity(&["unbind", "card:c1"])?;
     ensure!(unbound["oneid"] == first, "{unbound}");
     world.expect("phone:p1", &["phone:p1"], (1, 10))?;
-    let gone = world
+    world
         .client()
-        .refused(&["identity", "resolve", "card:c1"])?;
-    ensure!(gone.kind == "not_found", "{gone:?}");
-    let again = world.client().refused(&["identity", "unbind", "card:c1"])?;
-    ensure!(again.kind == "not_found", "{again:?}");
+        .fails_as(&["identity", "resolve", "card:c1"], "not_found")?;
+    world
+        .client()
+        .fails_as(&["identity", "unbind", "card:c1"], "not_found")?;
     let then = world.identity(&["resolve", "card:c1", "--at", &before.to_string()])?;
     ensure!(
         then["oneid"] == first && then["identifiers"].as_array().map(Vec::len) == Some(2),
@@ -204,14 +198,12 @@ fn identifiers_are_unbound_attached_anew_and_joined_by_hand() -> Result<()> {
     let why = world.identity(&["explain", "card:c1"])?;
     ensure!(why["merges"][0]["source"] == "operator", "{why}");
     ensure!(why["merges"][0]["landed_index"].is_u64(), "{why}");
-    let same = world
+    world
         .client()
-        .refused(&["identity", "merge", "phone:p1", "card:c1"])?;
-    ensure!(same.kind == "conflict", "{same:?}");
-    let unknown = world
+        .fails_as(&["identity", "merge", "phone:p1", "card:c1"], "conflict")?;
+    world
         .client()
-        .refused(&["identity", "merge", "phone:p1", "card:c9"])?;
-    ensure!(unknown.kind == "not_found", "{unknown:?}");
+        .fails_as(&["identity", "merge", "phone:p1", "card:c9"], "not_found")?;
 
     // Unbound, and attached to the same person again: once in the list, as long as it is there.
     world.identity(&["unbind", "card:c1"])?;
@@ -229,10 +221,9 @@ fn identifiers_are_unbound_attached_anew_and_joined_by_hand() -> Result<()> {
 #[test]
 fn an_identifier_leaves_quarantine() -> Result<()> {
     let mut world = World::start()?;
-    let not_in = world
+    world
         .client()
-        .refused(&["identity", "release", "card:c1"])?;
-    ensure!(not_in.kind == "conflict", "{not_in:?}");
+        .fails_as(&["identity", "release", "card:c1"], "conflict")?;
     // The till decides one merge; the next one sends it away.
     for row in ["p1,,1", "p2,,1", ",c1,1", "p1,c1,1", "p2,c1,1"] {
         world.load(&[row])?;

@@ -29,10 +29,7 @@ priority: 1
 #[test]
 fn writes_that_overtake_are_taken_in_order_and_gaps_are_refused() -> Result<()> {
     let server = Server::start()?;
-    let path = server.folder().join("visits.yaml");
-    std::fs::write(&path, TABLE)?;
-    let path = path.display().to_string();
-    server.client().ask(&["apply", "-f", &path])?;
+    server.apply(TABLE)?;
     let endpoint = server.client().endpoint().to_owned();
     let indexes = tokio::runtime::Runtime::new()?.block_on(overtake(endpoint))?;
     assert!(indexes.is_sorted(), "{indexes:?}");

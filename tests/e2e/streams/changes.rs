@@ -22,11 +22,8 @@ const ORDERS: SourceTable<'static> = SourceTable {
 const KEYED: &str = "kind: keyed\nkey: [id]\nidentifiers: {card: card}\nkeep_ids: true\n";
 
 fn apply(server: &Server, documents: &str) -> Result<()> {
-    let path = server.folder().join("documents.yaml");
-    std::fs::write(&path, format!("identifier: card\n---\n{documents}"))?;
     server
-        .client()
-        .ask(&["apply", "-f", &path.display().to_string()])
+        .apply(&format!("identifier: card\n---\n{documents}"))
         .map(drop)
 }
 

@@ -41,9 +41,8 @@ fn a_load_waits_while_other_writes_fill_the_memory() -> Result<()> {
     }
     until("tagma_write_request_bytes", |bytes| bytes > 105e6)?;
 
-    let file = server.folder().join("visits.csv").display().to_string();
     let rows = String::from_iter((1..40_000).map(|number| format!("C{number},1\n")));
-    std::fs::write(&file, format!("who,n\n{rows}"))?;
+    let file = server.file("visits.csv", &format!("who,n\n{rows}"))?;
     let load = runtime.spawn_blocking(move || client.ask(&["load", &file, "--table=visits"]));
     until("tagma_requests_refused_total", |count| count > 3.0)?;
     drop(gate);

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
-use tagma_tests::harness::{Client, Server, wait_until};
+use tagma_tests::harness::{Client, Server, wait_for_value, wait_until};
 
 use super::kafka_double::{KafkaDouble, KafkaRecord};
 use super::visits::{declare, producer};
@@ -17,9 +17,8 @@ fn visits(numbers: Range<u64>) -> impl Iterator<Item = KafkaRecord> {
 fn has_rows(client: &Client, end: u64) -> Result<()> {
     let sql = "SELECT count(*) AS total, count(DISTINCT n) AS kinds, max(n) AS last FROM visits";
     let expected = json!({"total": end, "kinds": end, "last": end - 1});
-    wait_until(&format!("the table has {end} rows"), || {
-        let found = client.ask(&["sql", sql])?["rows"][0].clone();
-        Ok((found == expected).then_some(()).ok_or(found.to_string()))
+    wait_for_value(&format!("the table has {end} rows"), expected, || {
+        Ok(client.ask(&["sql", sql])?["rows"][0].clone())
     })
 }
 
@@ -79,12 +78,7 @@ fn a_running_connector_fails_until_it_is_reset_or_allowed_to_rewind() -> Result<
     let define = |allows: bool| {
         let kafka =
             json!({"brokers": [broker.address()], "topic": "visits", "allow_rewind": allows});
-        let path = server.folder().join("connector.yaml");
-        std::fs::write(
-            &path,
-            format!("connector: c\ntable: visits\nkafka: {kafka}\n"),
-        )?;
-        client.ask(&["apply", "-f", &path.display().to_string()])
+        server.apply(&format!("connector: c\ntable: visits\nkafka: {kafka}\n"))
     };
     let fails_with = |words: &str| {
         wait_until("the connector fails", || {

@@ -24,9 +24,7 @@ fn framed_json_is_read_and_tombstones_delete_unless_that_is_turned_off() -> Resu
     declare(&server)?;
     let client = server.client();
     let broker = KafkaDouble::start("orders", 1)?;
-    let path = server.folder().join("orders.yaml");
-    std::fs::write(&path, TABLES)?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply(TABLES)?;
     let order = |id: u64| {
         let row = json!({"id": id, "who": "C1", "n": 1});
         KafkaRecord::new(format!("{FRAME}{row}"))
@@ -41,7 +39,7 @@ fn framed_json_is_read_and_tombstones_delete_unless_that_is_turned_off() -> Resu
 
     let ids = |table: &str| -> Result<serde_json::Value> {
         let sql = format!("SELECT id FROM {table} ORDER BY id");
-        Ok(client.ask(&["sql", &sql])?["rows"].clone())
+        client.rows(&sql)
     };
     let report = broker.stream(client, "--table=deleting")?;
     assert_eq!(report["rejected"], 1, "the binary key: {report}");

@@ -31,10 +31,7 @@ sql: SELECT oneid, count(*) AS value FROM visits GROUP BY oneid
 
 /// Declares table, identifier and tag.
 pub(super) fn declare(server: &Server) -> Result<()> {
-    let path = server.folder().join("visits.yaml");
-    std::fs::write(&path, DEFINITIONS)?;
-    let path = path.display().to_string();
-    server.client().ask(&["apply", "-f", &path]).map(drop)
+    server.apply(DEFINITIONS).map(drop)
 }
 
 /// A visit of a person of its own.

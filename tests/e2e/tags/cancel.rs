@@ -62,8 +62,8 @@ fn a_cancelled_run_changes_nothing() -> Result<()> {
     drop(gate);
     let run = run_of(&shop, second)?;
     ensure!(run["state"] == "cancelled", "{run}");
-    let again = shop.client().refused(&["tag", "cancel", &number])?;
-    ensure!(again.kind == "not_found", "{again:?}");
+    shop.client()
+        .fails_as(&["tag", "cancel", &number], "not_found")?;
     let shown = shop.show("spent")?;
     ensure!(
         shown["versions"].as_array().map(Vec::len) == Some(1),

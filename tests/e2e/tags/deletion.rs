@@ -52,10 +52,9 @@ fn a_tag_is_deleted_once_nothing_reads_it() -> Result<()> {
     ] {
         shop.client().ask(&arguments)?;
     }
-    let gone = shop.client().refused(&["tag", "delete", "spent"])?;
-    ensure!(gone.kind == "not_found", "{gone:?}");
-    let unknown = shop.client().refused(&["count", "spent > 0"])?;
-    ensure!(unknown.message.contains("spent"), "{unknown:?}");
+    shop.client()
+        .fails_as(&["tag", "delete", "spent"], "not_found")?;
+    shop.client().fails_with(&["count", "spent > 0"], "spent")?;
     ensure!(shop.client().count_at("spent >= 50", before)? == 1);
 
     // Another one has its name, and nothing else of it.

@@ -1,7 +1,5 @@
 //! A run that is killed at any of its points publishes once or not at all, and leaves no file.
 
-use std::os::unix::process::ExitStatusExt;
-
 use anyhow::{Context, Result, ensure};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::{Server, has_crash_points, wait_until};
@@ -14,9 +12,6 @@ refresh: manual
 kind: int
 sql: SELECT oneid, CAST(sum(amount) AS BIGINT) AS value FROM orders GROUP BY oneid
 ";
-
-/// How a crash point ends a process.
-const SIGKILL: i32 = 9;
 
 /// What nothing names is deleted at once, not an hour later.
 const FLAGS: [&str; 6] = [
@@ -57,8 +52,7 @@ fn a_killed_run_publishes_once_or_not_at_all_and_leaves_no_file() -> Result<()> 
         client.try_ask(&["tag", "run", "--force"], || {
             Ok(process.ended()?.is_some())
         })?;
-        let status = process.wait()?;
-        ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
+        process.wait_for_crash(point)?;
 
         shop.server.restart()?;
         let after = versions(&shop)?;

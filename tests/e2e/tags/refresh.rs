@@ -232,9 +232,9 @@ steps: [{send: {channel: box, content: {text: 'Visit {{ seen }}'}}}]
     let shop = Shop::start(JOURNEY)?;
     shop.client().ask(&["campaign", "start", "thanks"])?;
     let now = print_timestamp(i64::try_from(UNIX_EPOCH.elapsed()?.as_micros())?);
-    let file = shop.server.folder().join("visits.csv");
-    std::fs::write(&file, format!("phone,at\na,{now}\n"))?;
-    let load = ["load", &file.to_string_lossy(), "--table", "visits"];
+    let visit = format!("phone,at\na,{now}\n");
+    let file = shop.server.file("visits.csv", &visit)?;
+    let load = ["load", &file, "--table", "visits"];
     shop.client().ask(&load)?;
     // Without a value, the person would not enter.
     wait_until("the message is sent", || {

@@ -58,9 +58,7 @@ impl Shop {
     fn file(&mut self, extension: &str, text: &str) -> Result<String> {
         self.files += 1;
         let name = format!("{}.{extension}", self.files);
-        let path = self.server.folder().join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
+        self.server.file(&name, text)
     }
 
     pub(super) fn oneid(&self, phone: &str) -> Result<i64> {

@@ -75,10 +75,8 @@ fn unchanged_tags_are_skipped() -> Result<()> {
     run(&shop, &[], "big listed past spent")?;
     ensure!(shop.client().count("big")? == 2);
 
-    let prices = shop.server.folder().join("prices.csv");
-    std::fs::write(&prices, "item,price\nsoap,2\n")?;
-    let load = ["load", &prices.to_string_lossy(), "--table", "prices"];
-    shop.client().ask(&load)?;
+    let prices = "item,price\nsoap,2\n";
+    shop.server.load("prices", "prices.csv", prices)?;
     run(&shop, &[], "listed past")?;
     shop.apply("{tag: big, refresh: manual, kind: bool, rules: [{when: spent > 8, value: true}]}")?;
     run(&shop, &[], "big past")?;

@@ -11,7 +11,9 @@ use tagma_proto::channel::{GrpcChannel, was_refused};
 use tagma_proto::from_status;
 use tagma_proto::pb::segment::v1::{CountRequest, segment_service_client::SegmentServiceClient};
 use tagma_proto::pb::tag::v1::{DeleteRequest, tag_service_client::TagServiceClient};
-use tagma_tests::harness::{Authority, Client, Process, Program, free_address, wait_until};
+use tagma_tests::harness::{
+    Authority, Client, Process, Program, free_address, wait_for_ok, wait_until, write_file,
+};
 use tokio::runtime::Runtime;
 use tonic::{Code, Request, Status, body::Body};
 use tower::ServiceExt;
@@ -144,9 +146,8 @@ fn check_rotation(cluster: &mut Cluster, directory: &Path, runtime: &Runtime) ->
     let node = cluster.node_ca.issue("node")?;
     for url in &cluster.internal_urls {
         let channel = node.channel(&cluster.node_ca, url)?;
-        wait_until("the new CA is in use", || {
-            let called = runtime.block_on(call(&channel, HEALTH));
-            Ok(called.map_err(|status| status.to_string()))
+        wait_for_ok("the new CA is in use", || {
+            runtime.block_on(call(&channel, HEALTH))
         })?;
     }
     // The coordinators must now accept, and open, connections with their reloaded files.
@@ -235,12 +236,11 @@ impl Cluster {
     }
 
     fn load(&self, directory: &Path) -> Result<()> {
-        let file = directory.join("visits.csv");
         let rows = "member,day,city\n1,2026-01-01,Atlantis\n2,2026-01-02,Rome\n3,2026-01-03,Oslo\n";
-        fs::write(&file, rows)?;
+        let file = write_file(directory, "visits.csv", rows)?;
         self.ask(&["count", "TRUE"])?;
         let flags = ["--table=visits", "--id=member", "--time=day", "--create"];
-        self.ask(&[&["load", &file.to_string_lossy()], &flags[..]].concat())?;
+        self.ask(&[&["load", &file], &flags[..]].concat())?;
         // Every coordinator serves the rows before the checks begin.
         for url in &self.client_urls {
             let count = ["count", "TRUE", "--linearizable", &self.trust()];

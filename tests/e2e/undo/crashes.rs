@@ -1,17 +1,11 @@
 //! Killed between any two steps of undoing a load, the next leader finishes it, once.
 
-use std::fs;
-use std::os::unix::process::ExitStatusExt;
-
 use anyhow::{Context, Result, ensure};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::{Server, has_crash_points};
 
 use super::files::DEFINITIONS;
 use super::sight::look;
-
-/// How a crash point ends a process.
-const SIGKILL: i32 = 9;
 
 /// Rows of people who are known by phone, by card, and by both.
 fn rows(numbers: std::ops::Range<u32>, known_by: impl Fn(u32) -> String) -> String {
@@ -27,15 +21,9 @@ fn a_crash_while_a_load_is_undone_changes_no_answer() -> Result<()> {
     }
     let mut server = Server::start_with(&["--shards", "2", "--flush-rows", "50"])?;
     let folder = server.folder().to_owned();
-    let write = |name: &str, text: &str| -> Result<String> {
-        let path = folder.join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    };
-    let definitions = write("definitions.yaml", DEFINITIONS)?;
-    server.client().ask(&["apply", "-f", &definitions])?;
-    let phones = write("phones.csv", &rows(0..40, |n| format!("p{n},,")))?;
-    let cards = write("cards.csv", &rows(0..40, |n| format!(",c{n},")))?;
+    server.apply(DEFINITIONS)?;
+    let phones = server.file("phones.csv", &rows(0..40, |n| format!("p{n},,")))?;
+    let cards = server.file("cards.csv", &rows(0..40, |n| format!(",c{n},")))?;
     server
         .client()
         .ask(&["load", &phones, &cards, "--table", "orders"])?;
@@ -43,22 +31,13 @@ fn a_crash_while_a_load_is_undone_changes_no_answer() -> Result<()> {
     for (number, point) in (0..).zip(CRASH_POINTS.iter().filter(|n| n.starts_with("undo."))) {
         // Joins some, creates others, and names identifiers that nobody else does.
         let both = rows(0..60, |n| format!("p{n},c{},m{number}-{n}", n + number));
-        let both = write(&format!("both-{number}.csv"), &both)?;
-        server.client().ask(&["load", &both, "--table", "orders"])?;
+        server.load("orders", &format!("both-{number}.csv"), &both)?;
         let listed = server.client().ask(&["load", "list"])?;
         let id = listed["loads"][0]["id"]
             .as_u64()
             .context("no ID")?
             .to_string();
-        server.process().stop()?;
-        server.relaunch(Some(&format!("{point}=1*return")))?;
-        server.wait_ready()?;
-        let client = server.client().clone();
-        let process = server.process();
-        client.try_ask(&["load", "undo", &id], || Ok(process.ended()?.is_some()))?;
-        let status = server.process().wait()?;
-        ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
-        server.restart()?;
+        server.crash_during(point, &["load", "undo", &id])?;
         let again = server.client().ask(&["load", "undo", &id])?;
         ensure!(again["already_undone"] == true, "{point}: {again}");
         let changed = (&again["people_gone"], &again["people_parted"]);

@@ -1,7 +1,5 @@
 //! What `tagma load undo` says, and what it refuses.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_tests::harness::{Client, Server};
@@ -17,15 +15,10 @@ fn a_file_with_a_wrong_identifier_column_is_taken_back() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "3", "--flush-rows", "100"])?;
     let (client, folder) = (server.client().clone(), server.folder().to_owned());
     let ask = |arguments: &[&str]| client.ask(arguments);
-    let write = |name: &str, text: &str| -> Result<String> {
-        let path = folder.join(name);
-        fs::write(&path, text)?;
-        Ok(path.to_string_lossy().into_owned())
-    };
     let heading = "phone,card,mail,amount,code\n";
-    ask(&["apply", "-f", &write("definitions.yaml", DEFINITIONS)?])?;
+    server.apply(DEFINITIONS)?;
     let right = (0..PEOPLE).map(|n| format!("p{n},c{n},,{n},r1\n"));
-    let right = write(
+    let right = server.file(
         "right.csv",
         &format!("{heading}{}", right.collect::<String>()),
     )?;
@@ -40,7 +33,7 @@ fn a_file_with_a_wrong_identifier_column_is_taken_back() -> Result<()> {
         "{heading}{}p{PEOPLE},,,1,r1\n,,,1,r1\n",
         wrong.collect::<String>()
     );
-    let wrong = write("wrong.csv", &wrong)?;
+    let wrong = server.file("wrong.csv", &wrong)?;
     let loaded = ask(&["load", &wrong, "--table", "orders"])?;
     ensure!(
         client.count("TRUE")? == u64::from(PEOPLE / 10 + 1),
@@ -98,8 +91,7 @@ fn told(client: &Client, id: &str, undone: &Value) -> Result<()> {
         merges.iter().all(|merge| merge["undone_index"].is_u64()),
         "{why}"
     );
-    let unknown = client.refused(&["load", "undo", "99"])?;
-    ensure!(unknown.kind == "not_found", "{unknown:?}");
+    client.fails_as(&["load", "undo", "99"], "not_found")?;
     Ok(())
 }
 

@@ -1,7 +1,6 @@
 //! Random files over 1, 3 and 8 shards, undone in any order, some loaded anew or during an undo,
 //! with kills in between: compared with a cluster that was only given the files that are left.
 
-use std::fs;
 use std::path::Path;
 use std::thread::{self, JoinHandle};
 
@@ -9,7 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tagma_tests::findings::{command, test_seed};
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, write_file};
 
 use super::files::{DEFINITIONS, File, random_file};
 use super::sight::look;
@@ -73,17 +72,12 @@ fn start(shards: u16) -> Result<Server> {
         "2",
     ];
     let server = Server::start_with(&flags)?;
-    let path = server.folder().join("definitions.yaml");
-    fs::write(&path, DEFINITIONS)?;
-    let path = path.to_string_lossy();
-    server.client().ask(&["apply", "-f", &path])?;
+    server.apply(DEFINITIONS)?;
     Ok(server)
 }
 
 fn load(client: &Client, folder: &Path, number: usize, file: &File) -> Result<u64> {
-    let path = folder.join(format!("{number}.csv"));
-    fs::write(&path, &file.text)?;
-    let path = path.to_string_lossy();
+    let path = write_file(folder, &format!("{number}.csv"), &file.text)?;
     let loaded = client.load_even_if_rejected(&["load", &path, "--table", file.table])?;
     ensure!(loaded["loads"][0]["already_loaded"] == false, "{loaded}");
     let listed = client.ask(&["load", "list"])?;

@@ -17,6 +17,7 @@ use tagma_proto::{
         sql::v1::QueryRequest,
     },
 };
+use tagma_tests::harness::request_with_token;
 use tonic::{Code, Request, Status};
 
 pub(crate) struct Files {
@@ -85,12 +86,7 @@ impl Files {
     }
 
     fn request<T>(&self, message: T) -> Result<Request<T>> {
-        let mut request = Request::new(message);
-        if let Some(token) = &self.token {
-            let bearer = format!("Bearer {token}").parse()?;
-            request.metadata_mut().insert("authorization", bearer);
-        }
-        Ok(request)
+        request_with_token(self.token.as_deref(), message)
     }
 
     fn uploads(&self) -> UploadServiceClient {

@@ -1,6 +1,6 @@
 //! Runs `tagma` in a server's directory, for tests that load the same files in both ways.
 
-use std::{fs, process::Command};
+use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
@@ -13,7 +13,7 @@ pub(super) struct Shell<'a> {
 
 impl Shell<'_> {
     pub(super) fn write(&self, name: &str, text: &str) -> Result<()> {
-        Ok(fs::write(self.server.folder().join(name), text)?)
+        self.server.file(name, text).map(drop)
     }
 
     /// The exit code, standard output and standard error.

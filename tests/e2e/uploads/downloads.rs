@@ -91,9 +91,7 @@ async fn a_download_omits_who_refuses_even_if_it_is_asked_for_display() -> Resul
     let files = Files::new(server.client().endpoint(), None)?;
     let id = files.stage("names.csv", PEOPLE).await?;
     files.load(&id, new_table("names", "phone")).await?;
-    let path = server.folder().join("channel.yaml");
-    fs::write(&path, "{channel: sms, kind: sandbox, address: names.phone}")?;
-    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    server.apply("{channel: sms, kind: sandbox, address: names.phone}")?;
     client.ask(&["consent", "set", "sms", "opted_out", "13700000002"])?;
     for limit in [0, 50, 1_000_000] {
         let mut request = members("TRUE", &[]);

@@ -144,9 +144,7 @@ async fn check_orders(server: &Server, files: &Files, id: &str) -> Result<()> {
         "{earlier:?}"
     );
     assert!(files.load(&again, table("orders")).await?.already_loaded);
-    let path = server.folder().join("orders.csv");
-    fs::write(&path, ORDERS)?;
-    let loaded = client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])?;
+    let loaded = server.load("orders", "orders.csv", ORDERS)?;
     assert_eq!(loaded["loads"][0]["already_loaded"], true);
     Ok(())
 }

@@ -1,10 +1,8 @@
 //! Exports that overlap: the hold of repeated rows, and the conversion.
 
-use std::fs;
-
 use anyhow::{Context, Result};
 use serde_json::json;
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::{Server, wait_for_ok, write_file};
 
 use super::{
     api::{Files, table},
@@ -17,16 +15,12 @@ const NEW: &str = "--id customer --time paid_at --create --kind events";
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_that_a_table_already_has_hold_their_file() -> Result<()> {
     let directory = tempfile::tempdir()?;
-    let path = directory.path().join("token");
-    fs::write(&path, TOKEN)?;
-    let path = path.to_string_lossy();
+    let path = write_file(directory.path(), "token", TOKEN)?;
     let flags = ["--shards", "2", "--auth", "--admin-token-file", &path];
     let server = Server::launch_with(&flags, None)?;
     let (server, token) = (&server, Some(TOKEN));
     let shell = Shell { server, token };
-    wait_until("the server answers", || {
-        Ok(shell.json("count TRUE").map_err(|error| error.to_string()))
-    })?;
+    wait_for_ok("the server answers", || shell.json("count TRUE"))?;
     shell.write("week1.csv", &orders(0..600, 10))?;
     shell.write("week2.csv", &orders(365..1_000, 20))?;
     shell.write("week3.csv", &orders(1_000..1_100, 10))?;

@@ -1,7 +1,5 @@
 //! The API over HTTP, on one server without authentication.
 
-use std::fs;
-
 use anyhow::{Context, Result, ensure};
 use base64::{
     Engine,
@@ -28,9 +26,7 @@ const AMOUNTS: &str = "SELECT amount FROM orders ORDER BY amount";
 #[tokio::test(flavor = "multi_thread")]
 async fn every_public_rpc_is_served_as_json_and_as_protobuf() -> Result<()> {
     let mut server = Server::start_with(&["--shards=2", "--http=127.0.0.1:0"])?;
-    let file = server.folder().join("orders.csv");
-    fs::write(&file, "customer,amount\na,10\nb,20\nc,30\n")?;
-    let file = file.to_string_lossy();
+    let file = server.file("orders.csv", "customer,amount\na,10\nb,20\nc,30\n")?;
     let load = ["load", &file, "--table=orders", "--id=customer", "--create"];
     server.client().ask(&load)?;
     server.client().ask(&["count", "TRUE", "--linearizable"])?;

@@ -7,6 +7,7 @@ use tagma_fake_channels::{
     smtp::{Mail, reports},
     webhook::{SECRET, Webhook, signed_headers},
 };
+use tagma_tests::harness::write_file;
 
 use super::client::{Browser, launch_with_auth, sign_in};
 
@@ -17,13 +18,12 @@ const CONSENT: &str = "/api/tagma.delivery.v1.ChannelService/GetConsent";
 async fn a_signed_callback_opts_out_without_a_sign_in() -> Result<()> {
     let hook = tagma_fake_channels::Server::start(Webhook::default());
     let secrets = tempfile::tempdir()?;
-    let secret = secrets.path().join("secret");
-    std::fs::write(&secret, SECRET)?;
+    let secret = write_file(secrets.path(), "secret", SECRET)?;
     let allowed = format!("--channel-secret-dirs={}", secrets.path().display());
     let (mut server, _password) = launch_with_auth(&["--channel-hosts=127.0.0.1", &allowed])?;
     let mut admin = Browser::of(server.process())?;
     sign_in(&mut admin, "admin").await?;
-    let settings = json!({"url": hook.url(), "secret": format!("file:{}", secret.display())});
+    let settings = json!({"url": hook.url(), "secret": format!("file:{secret}")});
     let channel = json!({"channel": "回调", "kind": "webhook", "settings": settings});
     let save = json!({"json": channel.to_string()});
     admin.call(SAVE, save).await?;

@@ -1,6 +1,6 @@
 //! Input beyond each limit of `docs/reference/limits.md` is rejected, and a small server stays up.
 
-use std::{fs, io::Write, time::Duration};
+use std::{io::Write, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use flate2::{Compression, write::GzEncoder};
@@ -44,9 +44,7 @@ async fn input_beyond_a_limit_is_rejected_and_the_server_stays_up() -> Result<()
         "--max-upload-size=1MiB",
         "--timezone=Asia/Shanghai",
     ])?;
-    let file = server.folder().join("m.csv");
-    fs::write(&file, "id,n,at\na,1,2027-03-05T06:30:00Z\n")?;
-    let file = file.to_string_lossy();
+    let file = server.file("m.csv", "id,n,at\na,1,2027-03-05T06:30:00Z\n")?;
     let table = ["--table=m", "--kind=attributes", "--id=id", "--keep-ids"];
     let load = [&["load", &file, "--create"], &table[..]].concat();
     server.client().ask(&load)?;

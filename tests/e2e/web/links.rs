@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Cluster, Flags, Server, wait_until};
+use tagma_tests::harness::{Client, Cluster, Flags, Server, wait_for_value};
 
 use super::client::{Browser, Reply};
 
@@ -86,9 +86,8 @@ fn expect_clicks(client: &Client, people: &[u64]) -> Result<()> {
     let sql = "SELECT n FROM delivery_outcomes JOIN people USING (oneid) \
                WHERE event = 'clicked' AND outcome IS NULL ORDER BY n";
     let expected = Value::from_iter(people.iter().map(|n| json!({"n": n})));
-    wait_until("the clicks are rows", || {
-        let rows = client.until_done(&["sql", sql])?["rows"].take();
-        Ok((rows == expected).then_some(()).ok_or(rows.to_string()))
+    wait_for_value("the clicks are rows", expected, || {
+        Ok(client.until_done(&["sql", sql])?["rows"].take())
     })
 }
 

@@ -3,7 +3,6 @@
 use std::{
     collections::BTreeMap,
     convert::Infallible,
-    fs,
     sync::{Arc, Mutex},
 };
 
@@ -19,6 +18,7 @@ use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
+use tagma_tests::harness::write_file;
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 
@@ -153,11 +153,10 @@ async fn outcome(browser: &mut Browser, callback: &str) -> Result<String> {
 async fn a_browser_signs_in_with_a_code_and_renews_its_token() -> Result<()> {
     let provider = Provider::start().await?;
     let directory = TempDir::new()?;
-    let secret = directory.path().join("secret");
-    fs::write(&secret, "se/cret\n")?;
+    let secret = write_file(directory.path(), "secret", "se/cret\n")?;
     let (mut server, _password) = launch_with_auth(&[
         &format!("--oidc-issuer={}", provider.issuer),
-        &format!("--oidc-client-secret-file={}", secret.display()),
+        &format!("--oidc-client-secret-file={secret}"),
         "--oidc-client-id=console",
         "--oidc-audience=console",
         "--oidc-role=growth=marketer",

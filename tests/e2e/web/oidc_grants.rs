@@ -1,7 +1,5 @@
 //! Row scopes and deliveries of users who sign in at a provider with default settings.
 
-use std::fs;
-
 use anyhow::{Context, Result};
 use jsonwebtoken::get_current_timestamp;
 use serde_json::{Value, json};
@@ -9,6 +7,7 @@ use tagma_fake_channels::{
     Server,
     webhook::{SECRET, Webhook},
 };
+use tagma_tests::harness::write_file;
 use tempfile::TempDir;
 
 use super::client::{Browser, PASSWORD, WHO_AM_I, launch_with_auth};
@@ -50,9 +49,7 @@ struct Chain {
 
 impl Chain {
     fn file(&self, name: &str, content: &str) -> Result<String> {
-        let path = self.files.path().join(name);
-        fs::write(&path, content)?;
-        Ok(path.display().to_string())
+        write_file(self.files.path(), name, content)
     }
 
     fn fill(&self) -> Result<()> {

@@ -33,12 +33,11 @@ async fn only_staff_of_the_trusted_app_sign_in() -> Result<()> {
     let (mut server, _password) = launch_with_auth(&["--channel-hosts=127.0.0.1"])?;
     let admin = &mut Browser::of(server.process())?;
     sign_in(admin, "admin").await?;
-    let types = server.folder().join("types.yaml");
-    std::fs::write(&types, CONTACTS)?;
+    let types = server.file("types.yaml", CONTACTS)?;
     let client = server
         .client()
         .with_token(admin.cookies.values().next().map(String::as_str));
-    client.ask(&["apply", "-f", &types.to_string_lossy()])?;
+    client.ask(&["apply", "-f", &types])?;
     for name in ["amy", "left", "outsider"] {
         let user = json!({"name": name, "password": PASSWORD, "grant": {"role": "staff"}});
         admin.call(&format!("{ACCESS}/CreateUser"), user).await?;

@@ -12,7 +12,7 @@ use tagma_fake_channels::{
     Fault, Response, Server as Double,
     ads::{self, OceanEngine},
 };
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Client, Server, files_below, write_file};
 
 use super::client::Browser;
 use crate::bucket::{ACCESS_KEY, BucketServer, SECRET_KEY};
@@ -73,8 +73,7 @@ impl Admin {
     }
 
     fn file(&self, name: &str, text: &str) -> Result<String> {
-        fs::write(self.files.join(name), text)?;
-        Ok(self.files.join(name).display().to_string())
+        write_file(&self.files, name, text)
     }
 
     /// Applies documents, and returns the warnings.
@@ -333,13 +332,8 @@ fn read_file(path: &Path) -> Result<String> {
 /// The content of all files under a directory.
 fn read_all(directory: &Path) -> Result<String> {
     let mut text = String::new();
-    for entry in fs::read_dir(directory)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            text += &read_all(&path)?;
-        } else {
-            text += &read_file(&path)?;
-        }
+    for path in files_below(directory)? {
+        text += &read_file(&path)?;
     }
     Ok(text)
 }

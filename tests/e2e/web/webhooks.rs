@@ -17,7 +17,9 @@ use futures::{StreamExt, stream::FuturesUnordered};
 use reqwest::RequestBuilder;
 use ring::hmac;
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Cluster, Flags, PATIENCE, Server, free_address, wait_until};
+use tagma_tests::harness::{
+    Client, Cluster, Flags, PATIENCE, Server, free_address, wait_for_value, wait_until,
+};
 
 use super::client::Browser;
 use crate::conda::find_or_install;
@@ -406,12 +408,11 @@ async fn long_the_issues_of_a_real_gitea_reach_a_table() -> Result<()> {
     });
     gitea.call("POST", "repos/ann/shop/hooks", hook).await?;
     let expect = |expected: Value| {
-        wait_until("the table equals Gitea's issues", || {
-            let found = select(
+        wait_for_value("the table equals Gitea's issues", expected, || {
+            select(
                 server.client(),
                 "SELECT title, state FROM orders ORDER BY id",
-            )?;
-            Ok((found == expected).then_some(()).ok_or(found.to_string()))
+            )
         })
     };
     let issue = |title: &str, state: &str| json!({"title": title, "state": state});

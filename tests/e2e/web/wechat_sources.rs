@@ -95,15 +95,12 @@ impl Brand {
     }
 
     fn run(&self, command: &str) -> Result<Value> {
-        self.server
-            .client()
-            .ask(&Vec::from_iter(command.split(' ')))
+        self.server.client().run(command)
     }
 
     fn run_on(&self, command: &str, name: &str, text: &str) -> Result<Value> {
-        let path = self.server.folder().join(name);
-        std::fs::write(&path, text)?;
-        self.run(&format!("{command} {}", path.display()))
+        let path = self.server.file(name, text)?;
+        self.run(&format!("{command} {path}"))
     }
 
     /// Waits until so many people have a row in each of `tables`.

@@ -8,8 +8,6 @@ mod shoppers;
 mod tools;
 mod transports;
 
-use std::fs;
-
 use anyhow::Result;
 use serde_json::json;
 use tagma_tests::harness::Server;
@@ -58,15 +56,9 @@ kind: category
 source: members.city
 ";
     let mut server = Server::start_with(&["--shards=1", "--http=127.0.0.1:0"])?;
-    let (documents, rows) = (
-        server.folder().join("a.yaml"),
-        server.folder().join("a.csv"),
-    );
-    fs::write(&documents, MEMBERS)?;
-    fs::write(&rows, "card_no,city\nabc1,Paris\nabc2,Paris\n")?;
+    server.apply(MEMBERS)?;
+    server.load("members", "a.csv", "card_no,city\nabc1,Paris\nabc2,Paris\n")?;
     let client = server.client().clone();
-    client.ask(&["apply", "-f", &documents.to_string_lossy()])?;
-    client.ask(&["load", &rows.to_string_lossy(), "--table", "members"])?;
     client.ask(&["tag", "run"])?;
     client.ask(&["segment", "freeze", "city = 'Paris'", "--as", "parisians"])?;
     let session = Session {

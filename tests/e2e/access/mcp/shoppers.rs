@@ -120,14 +120,14 @@ pub(super) fn count(is_member: impl Fn(u64) -> bool) -> u64 {
 pub(super) fn open() -> Result<Store> {
     let store = Store::open(&["--http=127.0.0.1:0"])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("shoppers.yaml", DEFINITIONS)?])?;
+    store.apply(DEFINITIONS)?;
     let now = DateTime::<Utc>::from(std::time::SystemTime::now());
     for (table, rows) in [
         ("profiles", profiles(now)?),
         ("events", events(now)?),
         ("products", "sku,brand\njeans,Lee\nshirt,Gap\n".to_owned()),
     ] {
-        admin.ask(&["load", &store.file("rows.csv", &rows)?, "--table", table])?;
+        store.load(table, "rows.csv", &rows)?;
     }
     admin.ask(&["tag", "run"])?;
     admin.ask(&["segment", "freeze", "ltv < 500", "--as", "staff"])?;

@@ -1,7 +1,6 @@
 //! Kills a server at each stage of moving order lines into months (ADR 133).
 
 use std::fs;
-use std::os::unix::process::ExitStatusExt;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
@@ -10,15 +9,12 @@ use tagma_core::catalog::codec;
 use tagma_store::{ObjectKind, ObjectReader};
 use tagma_tests::{
     findings::{Named, command, test_seed},
-    harness::{Server, has_crash_points, wait_until},
+    harness::{Server, files_below, has_crash_points, wait_until},
 };
 
 use super::history::{BY_MONTH, Shop};
 use super::random::{Check, check_past, check_present, define_tags, export_and_split};
 use super::sales::KEYS_PER_ORDER;
-use crate::accounts::shell::files;
-
-const SIGKILL: i32 = 9;
 
 /// With the default threshold, the shop is too small to be stored by month.
 const UNPARTITIONED: &[&str] = &[];
@@ -65,7 +61,7 @@ impl Layout {
         let client = server.client();
         client.until_done(&["backup", "create", &backup.to_string_lossy()])?;
         let mut layout = Self::default();
-        for path in files(&backup.join("objects/shard"))? {
+        for path in files_below(&backup.join("objects/shard"))? {
             let name = path.to_string_lossy();
             if !name.contains("/manifest-") {
                 continue;
@@ -140,8 +136,7 @@ fn kill_and_check(shop: &mut Shop, point: &str) -> Result<Layout> {
     shop.configure(BY_MONTH, false);
     let server = &mut shop.api.server;
     server.relaunch(Some(&format!("{point}=1*return")))?;
-    let status = server.process().wait()?;
-    ensure!(status.signal() == Some(SIGKILL), "it ended with {status}");
+    server.process().wait_for_crash(point)?;
 
     shop.configure(UNPARTITIONED, false);
     shop.api.server.restart()?;

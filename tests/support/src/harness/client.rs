@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
 
 use super::binary::binary;
-use super::wait::wait_until;
+use super::wait::{wait_for_value, wait_until};
 
 /// The interval at which a running command is polled.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -80,6 +80,14 @@ impl Client {
         answer(arguments, &output)
     }
 
+    /// As [`Client::ask`], for a command whose arguments are separated by single spaces.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub fn run(&self, command: &str) -> Result<Value> {
+        self.ask(&words(command))
+    }
+
     /// As [`Client::ask`], for a load in which every row of a file may be rejected.
     ///
     /// # Errors
@@ -106,6 +114,32 @@ impl Client {
             Ok(answer) => Err(anyhow!("{arguments:?} was done: {answer}")),
             Err(refused) => Ok(refused),
         }
+    }
+
+    /// Runs a command that must fail with a message that contains `expected`.
+    ///
+    /// # Errors
+    /// The command succeeds, or fails with another message.
+    pub fn fails_with(&self, arguments: &[&str], expected: &str) -> Result<()> {
+        let error = self.refused(arguments)?;
+        ensure!(
+            error.message.contains(expected),
+            "{arguments:?}: expected `{expected}` in {error:?}"
+        );
+        Ok(())
+    }
+
+    /// Runs a command that must fail with an error of this kind, such as `not_found`.
+    ///
+    /// # Errors
+    /// The command succeeds, or fails with another kind of error.
+    pub fn fails_as(&self, arguments: &[&str], kind: &str) -> Result<()> {
+        let error = self.refused(arguments)?;
+        ensure!(
+            error.kind == kind,
+            "{arguments:?}: expected the kind `{kind}` in {error:?}"
+        );
+        Ok(())
     }
 
     /// Runs a command that must print a plan as JSON and then fail, and returns its error.
@@ -189,6 +223,23 @@ impl Client {
         count_of(&self.ask(&["count", expr, "--at", &index.to_string()])?)
     }
 
+    /// Waits until exactly `expected` people match a segment expression.
+    ///
+    /// # Errors
+    /// A count fails, or the wait times out.
+    pub fn wait_for_count(&self, expr: &str, expected: u64) -> Result<()> {
+        let what = format!("{expected} people match `{expr}`");
+        wait_for_value(&what, expected, || self.count(expr))
+    }
+
+    /// The rows of a SQL query, as an array of objects.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub fn rows(&self, sql: &str) -> Result<Value> {
+        Ok(self.ask(&["sql", sql])?["rows"].take())
+    }
+
     /// The output of `cluster status`.
     ///
     /// # Errors
@@ -217,6 +268,11 @@ impl Refused {
     pub fn passes(&self) -> bool {
         ["unavailable", "timeout", "not_leader"].contains(&self.kind.as_str())
     }
+}
+
+/// Splits a command into its arguments at every space. There is no quoting.
+pub fn words(command: &str) -> Vec<&str> {
+    command.split(' ').collect()
 }
 
 fn refusal(arguments: &[&str], output: &Output) -> Result<Refused> {

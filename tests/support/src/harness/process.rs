@@ -1,6 +1,7 @@
 //! One server process, which a test can start, signal, kill and restart with the same arguments.
 
 use std::fs::{self, OpenOptions};
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
@@ -11,6 +12,9 @@ use super::wait::wait_until;
 
 /// The number of log lines that an error shows.
 const TAIL_LINES: usize = 25;
+
+/// The signal with which a crash point ends its process.
+const SIGKILL: i32 = 9;
 
 /// The configuration with which a process is started and restarted.
 #[derive(Debug, Clone)]
@@ -179,6 +183,16 @@ impl Process {
         let child = &mut self.child;
         wait_until(&what, || Ok(child.try_wait()?.ok_or("running".to_owned())))
             .map_err(|error| self.failure(&error.to_string()))
+    }
+
+    /// Waits until the crash point `point` has killed it.
+    ///
+    /// # Errors
+    /// It does not exit in time, or not by SIGKILL.
+    pub fn wait_for_crash(&mut self, point: &str) -> Result<()> {
+        let status = self.wait()?;
+        ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
+        Ok(())
     }
 
     /// Its whole log, including the output from before restarts.

@@ -5,9 +5,11 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::client::Client;
+use super::files::write_file;
 use super::ports::free_address;
 use super::process::{Process, Program};
 use super::wait::wait_until;
@@ -160,6 +162,21 @@ impl Server {
         self.wait_ready()
     }
 
+    /// Stops it cleanly, starts it with a crash point, and runs a command that must reach that
+    /// point. Then restarts it without crash points.
+    ///
+    /// # Errors
+    /// It does not crash, or does not become ready.
+    pub fn crash_during(&mut self, point: &str, arguments: &[&str]) -> Result<()> {
+        self.process.stop()?;
+        self.relaunch(Some(&format!("{point}=1*return")))?;
+        self.wait_ready()?;
+        let has_ended = || Ok(self.process.ended()?.is_some());
+        self.client.try_ask(arguments, has_ended)?;
+        self.process.wait_for_crash(point)?;
+        self.restart()
+    }
+
     /// Waits until a count query succeeds. The query is not linearizable, so that tests can catch a
     /// stale first result.
     ///
@@ -204,6 +221,32 @@ impl Server {
     /// A directory for the test's own files.
     pub fn folder(&self) -> &Path {
         self.folder.path()
+    }
+
+    /// Writes a file into [`Server::folder`], and returns its path.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn file(&self, name: &str, text: &str) -> Result<String> {
+        write_file(self.folder(), name, text)
+    }
+
+    /// Writes YAML documents to `documents.yaml`, applies them, and returns the command's output.
+    ///
+    /// # Errors
+    /// The file cannot be written, or the command fails.
+    pub fn apply(&self, documents: &str) -> Result<Value> {
+        let path = self.file("documents.yaml", documents)?;
+        self.client.ask(&["apply", "-f", &path])
+    }
+
+    /// Writes the file `name`, loads it into a table, and returns the command's output.
+    ///
+    /// # Errors
+    /// The file cannot be written, or the command fails.
+    pub fn load(&self, table: &str, name: &str, text: &str) -> Result<Value> {
+        let path = self.file(name, text)?;
+        self.client.ask(&["load", &path, "--table", table])
     }
 
     /// Its data directory.

@@ -1,5 +1,6 @@
 //! Polls for a condition with a timeout, and reports the last state if it never holds.
 
+use std::fmt::Display;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,32 @@ pub fn wait_until<T>(
     look: impl FnMut() -> Result<std::result::Result<T, String>>,
 ) -> Result<T> {
     wait_within(PATIENCE, what, look)
+}
+
+/// Polls `read` until it returns `expected`.
+///
+/// # Errors
+/// `read` fails, or still returns another value after [`PATIENCE`].
+pub fn wait_for_value<T: PartialEq<E> + Display, E>(
+    what: &str,
+    expected: E,
+    mut read: impl FnMut() -> Result<T>,
+) -> Result<()> {
+    wait_until(what, || {
+        let found = read()?;
+        Ok((found == expected).then_some(()).ok_or(found.to_string()))
+    })
+}
+
+/// Retries `attempt` after any error, and returns its first result.
+///
+/// # Errors
+/// It still fails after [`PATIENCE`].
+pub fn wait_for_ok<T, E: Display>(
+    what: &str,
+    mut attempt: impl FnMut() -> std::result::Result<T, E>,
+) -> Result<T> {
+    wait_until(what, || Ok(attempt().map_err(|error| error.to_string())))
 }
 
 /// As [`wait_until`], with the given timeout. Use it when the condition may never hold.
