@@ -16,6 +16,7 @@ use tagma_core::{
 
 use super::{conversion::Converter, source::expression, *};
 
+mod amounts;
 mod concepts;
 mod orders;
 mod shops;
@@ -204,17 +205,7 @@ fn order_lines_need_no_question() {
 }
 
 #[test]
-fn an_order_total_counts_once_and_not_for_the_first_product() {
-    for (table, filter, amount, product) in [
-        ("shopify", "total IS NOT NULL", "total", "lineitem_name"),
-        ("woocommerce", "item = 1", "order_total_amount", "item_name"),
-    ] {
-        let (event, open) = export(table).proposal(&[], &[]);
-        assert_eq!(open, format!("{table}.amount"));
-        assert_eq!(event.sources[0].filter, scalar(filter));
-        assert_eq!(event.sources[0].amount, scalar(amount));
-        assert_eq!(property(&event, product), None);
-    }
+fn an_answer_can_choose_the_amounts_of_the_lines() {
     let answers = [("woocommerce.amount", "item_cost * quantity_refund")];
     let (event, open) = export("woocommerce").proposal(&[], &answers);
     assert_eq!(open, "woocommerce.refunds");
@@ -224,15 +215,22 @@ fn an_order_total_counts_once_and_not_for_the_first_product() {
 
 #[test]
 fn omitted_products_and_an_unlinked_catalogue_are_reported() {
-    for (table, expected) in [
-        ("shopify", "proposal_status_on_one_line proposal_not_linked"),
-        (
-            "woocommerce",
-            "proposal_total_omits_products proposal_not_linked",
-        ),
+    for (further_status, expected) in [
+        ("", "proposal_status_on_one_line proposal_not_linked"),
+        ("paid", "proposal_total_omits_products proposal_not_linked"),
     ] {
-        let shop = export(table).with("products", "product,category\nMug,cups\nPlate,dishes");
-        let proposal = shop.attempt(&[table, "products"], &[]).unwrap().unwrap();
+        let total = if further_status.is_empty() {
+            ""
+        } else {
+            "30.00"
+        };
+        let csv = format!(
+            "id,at,order_id,status,total,product\na,2026-01-01,o1,paid,30.00,Mug\n\
+             a,2026-01-01,o1,{further_status},{total},Plate"
+        );
+        let shop = Shop::default().with("orders", &csv);
+        let shop = shop.with("products", "product,category\nMug,cups\nPlate,dishes");
+        let proposal = shop.attempt(&["orders", "products"], &[]).unwrap().unwrap();
         let ids = proposal
             .warnings
             .iter()

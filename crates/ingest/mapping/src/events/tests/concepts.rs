@@ -7,7 +7,7 @@ use tagma_core::{
     schema::{TableKind, TagDefinition},
 };
 
-use super::{Shop, name, orders::shop};
+use super::{Shop, name};
 use crate::events::{ConceptDefinition, ConceptProposal, ConceptRequest, propose_concepts};
 
 const TILL: &str = "客户,时间,收费单号,项目名称,实收金额,支付方式\n\
@@ -46,7 +46,7 @@ impl Shop {
 
 #[test]
 fn treatments_replace_the_visits_at_the_till_and_are_no_further_sales() {
-    let mut shop = shop().with("收银明细", TILL);
+    let mut shop = Shop::default().with("收银明细", TILL);
     let found = shop.accept(&[], &[]);
     let visits = json!([{"table": "收银明细", "occurrence": "收费单号"}]);
     assert_eq!(found["consumption"]["sources"], visits);
@@ -72,7 +72,7 @@ fn a_gym_has_check_ins_classes_and_packs() {
                    b,2026-01-01,2026-01-05,No-show\nb,2026-01-02,2026-01-09,Booked";
     let packs = "member,expires,pack_id,sessions_left,status\n\
                  a,2026-06-01,P1,3,Active\na,2026-01-01,P2,2,Expired";
-    let mut shop = shop()
+    let mut shop = Shop::default()
         .with("gate", "member,entry_time,club\na,2026-01-05,North")
         .with("classes", classes)
         .with("pt_log", "member,day,pack_id\na,2026-01-05,P1")
@@ -96,7 +96,7 @@ fn a_gym_has_check_ins_classes_and_packs() {
 #[test]
 fn a_class_that_was_not_attended_is_a_no_show() {
     let rows = "member,starts_at,status\na,2026-01-05,Attended\nb,2026-01-05,Not attended";
-    let found = shop().with("bookings", rows).accept(&[], &[]);
+    let found = Shop::default().with("bookings", rows).accept(&[], &[]);
     let no_show = &found["booking"]["sources"][0]["properties"]["no_show"];
     assert_eq!(no_show, "status = 'Not attended'");
 }
@@ -105,7 +105,7 @@ fn a_class_that_was_not_attended_is_a_no_show() {
 fn top_ups_of_a_later_table_count_instead_of_the_payments_from_them() {
     let sales = "customer,at,receipt_no,amount,payment_method\n\
                  a,2026-01-02,1,30,Store credit\nb,2026-01-02,2,40,Credit card";
-    let mut shop = shop().with("sales", sales);
+    let mut shop = Shop::default().with("sales", sales);
     let found = shop.accept(&[], &[]);
     assert_eq!(found["purchase"]["sources"][0]["where"], Json::Null);
     let top_ups = "customer,at,bonus_amount,amount\na,2026-01-01,10,200";
@@ -123,7 +123,7 @@ fn a_method_that_only_people_with_top_ups_use_spends_them() {
         till += &format!("\nm{n},2026-01-01,Top-up,200,Cash\nm{n},2026-01-02,Bath,30,Paw Bucks");
         till += &format!("\ng{n},2026-01-02,Bath,30,Swish");
     }
-    let found = shop().with("sales", &till).accept(&[], &[]);
+    let found = Shop::default().with("sales", &till).accept(&[], &[]);
     let filter = "payment_method IS NULL OR payment_method NOT IN ('Paw Bucks')";
     assert_eq!(found["purchase"]["sources"][0]["where"], filter);
 }
@@ -132,7 +132,7 @@ fn a_method_that_only_people_with_top_ups_use_spends_them() {
 fn the_users_own_tag_is_marked_and_a_pets_birthday_is_not_the_owners() {
     let members = "id,joined,wallet_balance,points_balance,breed,dob\n\
                    a,2026-01-01,20,500,Pug,2026-01-01";
-    let mut shop = shop()
+    let mut shop = Shop::default()
         .with("members", members)
         .of_kind(TableKind::Attributes, "");
     let own = json!({"tag": "credit", "source": "members.wallet_balance"});

@@ -8,10 +8,6 @@ use tagma_core::{
 
 use super::{Shop, TableRole, name, scalar, table_role};
 
-pub(super) fn shop() -> Shop {
-    Shop::default()
-}
-
 impl Shop {
     /// Adds the table `orders`, whose key is `order_id`.
     pub(super) fn with_parent(self, csv: &str) -> Self {
@@ -52,7 +48,7 @@ fn line_property(source: &EventSource, wanted: &str) -> Option<Scalar> {
 fn a_child_with_prices_gives_lines_and_their_categories() {
     let items = "item,order_id,product_id,unit_price,quantity,discount\n\
                  1,1,11,14.00,12,0.00\n2,1,42,9.80,10,0.15";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent("id,at,order_id,freight\na,2026-01-01,1,32.38")
         .with_child("details", items)
         .with_kind("categories", "id,name\n1,Beverages\n2,Cereals", true)
@@ -77,7 +73,7 @@ fn a_child_with_prices_gives_lines_and_their_categories() {
 #[test]
 fn payments_are_lines_unless_they_have_failed() {
     let payments = "id,order_id,amount,status\n1,1,1000,success\n2,1,2000,failed";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent("user,at,order_id,status\na,2026-01-01,1,completed")
         .with_child("payments", payments);
     let (event, open) = shop.proposal(&[], &[]);
@@ -92,7 +88,7 @@ fn payments_are_lines_unless_they_have_failed() {
 
 #[test]
 fn the_amount_of_a_parent_is_its_total() {
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent("id,at,order_id,amount\na,2026-01-01,1,35.00")
         .with_child("items", "item,order_id,sku,price,qty\n1,1,mug,10.00,3");
     let (event, open) = shop.proposal(&[], &[]);
@@ -119,7 +115,7 @@ fn an_export_with_totals_keeps_its_products() {
             "item_name",
         ),
     ] {
-        let (event, _) = shop().with_export(table).proposal(&[], &[]);
+        let (event, _) = Shop::default().with_export(table).proposal(&[], &[]);
         let source = &event.sources[0];
         assert_eq!(source.filter, None);
         assert_eq!(source.total, scalar(total));
@@ -136,7 +132,7 @@ fn a_total_that_differs_from_its_lines_is_what_was_paid() {
             "id,at,order_id,sku,line_total,paid\n\
              a,2026-01-01,o1,mug,10.00,{paid}\na,2026-01-01,o1,plate,20.00,{paid}"
         );
-        let (event, _) = shop().with("orders", &csv).proposal(&[], &[]);
+        let (event, _) = Shop::default().with("orders", &csv).proposal(&[], &[]);
         let source = &event.sources[0];
         assert_eq!(source.total, total);
         let of_line = source.amount.as_ref();
@@ -149,7 +145,7 @@ fn a_total_that_differs_from_its_lines_is_what_was_paid() {
 fn a_repeated_total_is_summed_only_on_request() {
     let csv = "id,at,order_id,paid,refund,sku\n\
                a,2026-01-01,o1,30.00,0.00,mug\na,2026-01-01,o1,30.00,5.00,plate";
-    let shop = shop().with("orders", csv);
+    let shop = Shop::default().with("orders", csv);
     let (event, open) = shop.proposal(&[], &[]);
     let source = &event.sources[0];
     assert_eq!(open, "orders.amount");
@@ -168,7 +164,7 @@ fn an_order_event_counts_once_even_before_a_page_is_reloaded() {
                a,2026-01-01,Product Viewed,,,mug\n\
                a,2026-01-01,Order Completed,o1,50.00,\n\
                a,2026-01-02,refund,o1,20.00,";
-    let (event, _) = shop().with("log", csv).proposal(&[], &[]);
+    let (event, _) = Shop::default().with("log", csv).proposal(&[], &[]);
     let source = &event.sources[0];
     assert_eq!(source.filter, scalar("event = 'Order Completed'"));
     assert_eq!(source.total, scalar("total"));

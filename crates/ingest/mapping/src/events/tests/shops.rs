@@ -5,11 +5,7 @@ use tagma_core::{
     schema::{Name, ROW_KEY_COLUMN, TableKind},
 };
 
-use super::{
-    Shop, class, name,
-    orders::{lines, shop},
-    scalar,
-};
+use super::{Shop, class, name, orders::lines, scalar};
 
 fn source(shop: &Shop) -> EventSource {
     shop.proposal(&[], &[]).0.sources.remove(0)
@@ -17,7 +13,7 @@ fn source(shop: &Shop) -> EventSource {
 
 /// A table whose rows have this key.
 fn keyed(table: &str, key: &str, csv: &str) -> Shop {
-    let mut shop = shop().with(table, csv);
+    let mut shop = Shop::default().with(table, csv);
     shop.tables[0].kind = TableKind::Keyed;
     shop.tables[0].key = vec![Name::new(key).unwrap()];
     shop
@@ -27,7 +23,7 @@ fn keyed(table: &str, key: &str, csv: &str) -> Shop {
 fn northwind_has_discounted_lines_and_freight_is_no_total() {
     let details = "line,order_id,productID,unitPrice,quantity,discount\n\
                    1,1,11,14.00,12,0.00\n2,1,42,9.80,10,0.15";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent("customer,orderDate,order_id,freight_amount\na,2026-01-01,1,32.38")
         .with_child("order_details", details);
     let (event, open) = shop.proposal(&[], &[]);
@@ -41,7 +37,7 @@ fn northwind_has_discounted_lines_and_freight_is_no_total() {
 fn classicmodels_has_names_without_separators() {
     let orders = "customer,orderDate,order_id,status\na,2026-01-01,1,In Process";
     let details = "line,order_id,productCode,quantityOrdered,priceEach\n1,1,S18,30,136.00";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent(orders)
         .with_child("orderdetails", details);
     let (event, open) = shop.proposal(&[], &[]);
@@ -57,7 +53,11 @@ fn adventure_works_has_totals_of_orders_and_of_lines() {
                   a,2026-01-01,1,90.00,7.00,3.00,100.00";
     let details = "line,order_id,OrderQty,ProductID,UnitPrice,UnitPriceDiscount,LineTotal\n\
                    1,1,2,836,50.00,0.10,90.00";
-    let found = source(&shop().with_parent(orders).with_child("details", details));
+    let found = source(
+        &Shop::default()
+            .with_parent(orders)
+            .with_child("details", details),
+    );
     assert_eq!(found.total, scalar("totaldue"));
     assert_eq!(lines(&found).amount, scalar("linetotal"));
 }
@@ -68,7 +68,7 @@ fn mall_has_paid_totals_and_amounts_per_unit() {
                   a,2026-01-01,1,200.00,180.00,0.00";
     let items = "id,order_id,product_category_id,product_id,product_price,product_quantity,\
                  promotion_amount,real_amount\n1,1,2,1,100.00,2,10.00,90.00";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent(orders)
         .with_child("oms_order_item", items)
         .with_kind("pms_product", "id,name\n1,Phone\n2,Shirt", true)
@@ -92,7 +92,7 @@ fn mall_has_paid_totals_and_amounts_per_unit() {
 fn olist_has_one_unit_on_each_line() {
     let orders = "customer,order_purchase_timestamp,order_id,order_status\n\
                   a,2026-01-01,o1,invoiced\nb,2026-01-02,o2,unavailable";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent(orders)
         .with_child("payments", "n,order_id,payment_value\n1,o1,72.19")
         .with_child(
@@ -109,7 +109,7 @@ fn olist_has_one_unit_on_each_line() {
 fn online_retail_has_negative_returns() {
     let csv = "CustomerID,InvoiceDate,InvoiceNo,StockCode,Quantity,UnitPrice\n\
                a,2026-01-01,A1,S1,6,2.55\na,2026-01-01,A1,S2,2,3.39\na,2026-01-02,C2,S1,-1,2.55";
-    let found = source(&shop().with("retail", csv));
+    let found = source(&Shop::default().with("retail", csv));
     assert_eq!(found.occurrence, [name("invoiceno")]);
     assert_eq!(found.amount, scalar("unitprice * quantity"));
     assert_eq!(found.refunds, scalar("quantity < 0").map(Refunds::Where));
@@ -141,7 +141,7 @@ fn identical_lines_without_an_order_number_are_summed() {
 
 #[test]
 fn returns_without_an_amount_are_omitted_with_a_warning() {
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent("customer,at,order_id,sales\na,2026-01-01,1,10.00")
         .with_child("returns", "n,order_id,returned\n1,1,Yes");
     let proposal = shop.attempt(&["orders", "returns"], &[]).unwrap().unwrap();
@@ -152,7 +152,7 @@ fn returns_without_an_amount_are_omitted_with_a_warning() {
 #[test]
 fn a_list_price_is_the_price_of_lines_that_have_no_other() {
     let items = "n,order_id,product_id,quantity,list_price,discount\n1,1,20,2,599.99,0.20";
-    let shop = shop()
+    let shop = Shop::default()
         .with_parent("customer,at,order_id\na,2026-01-01,1")
         .with_child("order_items", items);
     let amount = scalar("list_price * quantity * (1 - coalesce(discount, 0))");
@@ -164,14 +164,16 @@ fn lines_without_a_price_assume_that_of_the_catalogue() {
     let products = "product_id,unit_cost,unit_price\np1,6.62,12.99";
     let amount = scalar("products.unit_price * quantity");
     let sales = "customer,at,order_id,product_id,quantity\na,2026-01-01,1,p1,2";
-    let flat = shop().with("sales", sales).with("products", products);
+    let flat = Shop::default()
+        .with("sales", sales)
+        .with("products", products);
     let (event, open) = flat.proposal(&["sales"], &[]);
     assert_eq!(event.sources[0].amount, amount);
     assert_eq!(open, "sales.price");
     let (event, _) = flat.proposal(&["sales"], &[("sales.price", "")]);
     assert!(!event.has_amount());
 
-    let nested = shop()
+    let nested = Shop::default()
         .with_parent("customer,at,order_id\na,2026-01-01,1")
         .with_child("items", "n,order_id,product_id,quantity\n1,1,p1,2")
         .with("products", products);
@@ -185,14 +187,14 @@ fn a_top_up_does_not_count_again_when_it_is_spent() {
     let spent = "客户,时间,收费单号,项目名称,实收金额,支付方式,单据状态\n\
                  a,2026-01-02,S2,清洁,199,储值卡,已结清\nb,2026-01-03,S3,清洁,199,微信,待收费";
     let both = format!("{spent}\na,2026-01-01,S1,储值卡充值,2000,微信,已结清");
-    let (event, open) = shop().with("till", &both).proposal(&[], &[]);
+    let (event, open) = Shop::default().with("till", &both).proposal(&[], &[]);
     let filter = scalar("(支付方式 IS NULL OR 支付方式 NOT IN ('储值卡'))");
     assert_eq!(event.sources[0].filter, filter);
     assert_eq!(open, "");
     assert_eq!(class(&event, "已结清"), Some("counted"));
     assert_eq!(class(&event, "待收费"), Some("pending"));
     // Without the top-ups, these payments are the only record of the money.
-    assert_eq!(source(&shop().with("till", spent)).filter, None);
+    assert_eq!(source(&Shop::default().with("till", spent)).filter, None);
 }
 
 #[test]

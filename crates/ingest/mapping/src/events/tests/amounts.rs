@@ -1,0 +1,117 @@
+//! Which amount is proposed, with what evidence, and when only the user can say.
+
+use super::{Shop, scalar};
+use crate::events::Proposal;
+
+/// Two orders of one customer. `columns` and each of `rows` follow the order's number.
+fn proposal(columns: &str, rows: &[&str]) -> Proposal {
+    let mut csv = format!("id,at,order_id,{columns}");
+    for row in rows {
+        csv += &format!("\na,2026-01-01,{row}");
+    }
+    let shop = Shop::default().with("orders", &csv);
+    shop.attempt(&["orders"], &[]).unwrap().unwrap()
+}
+
+fn required(proposal: &Proposal) -> String {
+    let questions = proposal.questions.iter().filter(|one| one.is_required);
+    Vec::from_iter(questions.map(|one| one.key.as_str())).join(" ")
+}
+
+fn evidence(proposal: &Proposal) -> Vec<&str> {
+    Vec::from_iter(proposal.evidence.iter().map(|one| one.text.as_str()))
+}
+
+#[test]
+fn the_last_amount_of_an_identity_was_paid() {
+    let rows = ["o1,90.50,10.00,5.00,85.50", "o2,20.00,0.00,0.00,20.00"];
+    let found = proposal("货品金额,店铺优惠,配送费,结算金额", &rows);
+    assert_eq!(found.event.sources[0].amount, scalar("结算金额"));
+    assert_eq!(required(&found), "");
+    let identity = "`结算金额` equals `货品金额 - 店铺优惠 + 配送费` in 2 of 2 sampled orders";
+    assert_eq!(evidence(&found), [identity]);
+}
+
+#[test]
+fn a_repeated_amount_that_results_from_the_lines_is_the_total() {
+    let rows = [
+        "o1,mug,10.00,4.50,34.50",
+        "o1,plate,20.00,4.50,34.50",
+        "o2,mug,10.00,0.00,10.00",
+    ];
+    let found = proposal("sku,amount,vat,billed_amount", &rows);
+    assert_eq!(found.event.sources[0].total, scalar("billed_amount"));
+    assert_eq!(required(&found), "");
+}
+
+#[test]
+fn a_rival_that_no_identity_explains_is_a_question() {
+    let rows = ["o1,6.10,10.00", "o2,12.40,20.00"];
+    let found = proposal("total_cost_of_goods,sales_amount", &rows);
+    assert_eq!(required(&found), "orders.amount");
+    let found = proposal("total_cost_of_goods,order_amount", &rows);
+    assert_eq!(found.event.sources[0].amount, scalar("order_amount"));
+    assert_eq!(required(&found), "");
+    let unused = "`total_cost_of_goods` is not used. In the sample, it is 61.7% of the sales";
+    assert_eq!(evidence(&found), [unused]);
+}
+
+#[test]
+fn every_kind_of_discount_is_deducted_from_a_gross_amount() {
+    for (columns, discounts, expected) in [
+        (
+            "gross_sales,coupon_amount",
+            ["2.50", "0.00"],
+            "gross_sales - coalesce(coupon_amount, 0)",
+        ),
+        (
+            "优惠前金额,折扣率",
+            ["0.85", "1.00"],
+            "优惠前金额 * coalesce(折扣率, 1)",
+        ),
+        (
+            "amount_before_discount,promo",
+            ["0.10", "0.00"],
+            "amount_before_discount * (1 - coalesce(promo, 0))",
+        ),
+    ] {
+        let rows = [1, 2].map(|order| format!("o{order},20.00,{}", discounts[order - 1]));
+        let found = proposal(columns, &[&rows[0], &rows[1]]);
+        assert_eq!(found.event.sources[0].amount, scalar(expected));
+        assert_eq!(required(&found), "", "{columns}");
+    }
+}
+
+#[test]
+fn what_may_change_sales_is_never_assumed() {
+    for (columns, rows, expected) in [
+        // No name says what the price is, or the quantity.
+        ("qty,preis", ["o1,2,3.50", "o2,1,4.00"], "orders.amount"),
+        ("menge,price", ["o1,2,3.50", "o2,1,4.00"], "orders.amount"),
+        // A share is no price, and the rest of 8.5折 is paid.
+        (
+            "qty,price,price_factor",
+            ["o1,2,3.50,0.90", "o2,1,4.00,1.00"],
+            "orders.amount",
+        ),
+        (
+            "数量,单价,折扣",
+            ["o1,2,30.00,8.5", "o2,1,40.00,10.0"],
+            "orders.amount",
+        ),
+        (
+            "qty,price,coupon,promo",
+            ["o1,2,30.00,1.50,0.00", "o2,1,40.00,0.00,2.50"],
+            "orders.amount",
+        ),
+        ("total,state", ["o1,3.50,1", "o2,4.00,4"], "orders.status"),
+        (
+            "total,status,cancel_requested",
+            ["o1,3.50,paid,Y", "o2,4.00,paid,N"],
+            "orders.flag_cancel_requested",
+        ),
+    ] {
+        let questions = required(&proposal(columns, &rows));
+        assert!(questions.contains(expected), "{columns}: {questions}");
+    }
+}
