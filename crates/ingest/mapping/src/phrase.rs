@@ -9,6 +9,8 @@ use std::{cmp::Reverse, ops::RangeInclusive};
 /// The lengths of the words that may consist of several. The maximum bounds the search.
 const COMPOUND_BYTES: RangeInclusive<usize> = 6..=40;
 
+const FIRST_IDEOGRAPH: char = '\u{3400}';
+
 /// What column and table names without separators are made of.
 const NAME_PARTS: &str = "order orders ordered sale sales invoice invoices purchase transaction \
     receipt header detail details line lines lineitem item items product products category model \
@@ -109,8 +111,8 @@ fn has_words(name: &str, entry: &str) -> bool {
         || letters(entry).eq(letters(name))
 }
 
-/// Splits at separators, where the case changes, and between known words: `customerID`, `SKUCode`,
-/// `priceeach`.
+/// Splits at separators, where the case or the script changes, and between known words:
+/// `customerID`, `SKUCode`, `优惠券id`, `priceeach`.
 fn split_words(text: &str) -> Vec<String> {
     let letters = Vec::from_iter(text.chars());
     let mut spaced = String::new();
@@ -119,7 +121,12 @@ fn split_words(text: &str) -> Vec<String> {
         let next = letters.get(position + 1);
         let follows_lower = previous.is_some_and(char::is_lowercase);
         let precedes_lower = next.is_some_and(|next| next.is_lowercase());
-        if letter.is_uppercase() && (follows_lower || precedes_lower) {
+        let changes_script = previous.is_some_and(|previous| {
+            [[previous, *letter], [*letter, previous]]
+                .iter()
+                .any(|[latin, other]| latin.is_ascii_alphabetic() && *other >= FIRST_IDEOGRAPH)
+        });
+        if changes_script || (letter.is_uppercase() && (follows_lower || precedes_lower)) {
             spaced.push(' ');
         }
         spaced.push(*letter);

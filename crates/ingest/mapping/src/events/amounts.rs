@@ -284,12 +284,12 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     /// Moves the last amount of a chain of identities to the front. The chain starts at one of the
-    /// first `starts` amounts. Returns the identities that lead to the first amount.
+    /// first `starts` amounts. Returns the identities that lead to the first amount, the last first.
     fn reconcile(&self, amounts: &mut [Amount<'a>], mut starts: usize) -> Vec<Identity<'a>> {
         let orders = OrderAmounts::new(self.table, &self.sample);
         let bases = amounts.iter().filter(|one| one.basis <= Basis::Price);
-        let bases = bases.take(TERMS_MAX);
-        let mut all = Vec::from_iter(bases.flat_map(|one| orders.identities(&one.formula)));
+        let bases = Vec::from_iter(bases.take(TERMS_MAX).map(|one| &one.formula));
+        let mut all = orders.identities(&bases);
         for _ in 0..all.len() {
             let follows = |base: &Amount<'a>, next: &Amount<'a>| {
                 let is_result = |one: &Identity<'a>| {
@@ -309,8 +309,25 @@ impl<'a> SourceDraft<'a, '_> {
             amounts[..=next].rotate_right(1);
             starts = 1;
         }
-        all.retain(|one| amounts[0].formula.column() == Some(one.result));
-        all
+        let mut chain = Vec::new();
+        let mut ends = Vec::from_iter(amounts[0].formula.column());
+        while let Some(end) = ends.pop() {
+            for identity in all.extract_if(.., |one| one.result == end) {
+                ends.extend(identity.base.column());
+                chain.push(identity);
+            }
+        }
+        chain
+    }
+
+    /// Whether an amount may still include a discount that none of its identities deducts.
+    fn may_be_gross(&self, amount: &Amount<'a>, identities: &[Identity<'a>]) -> bool {
+        let mut discounts = amount
+            .formula
+            .discounts(self.table, &self.sample)
+            .into_iter();
+        !is_final(self.table, amount.formula.factors[0])
+            && discounts.any(|name| !identities.iter().any(|one| one.reads(name)))
     }
 
     /// Whether the first amount has a rival, and whether it has one that its name does not outrank.
@@ -340,7 +357,6 @@ impl<'a> SourceDraft<'a, '_> {
         };
         let needs_answer = matches!(best.basis, Basis::Named | Basis::Total)
             && best.formula.column().is_some()
-            && identities.is_empty()
             && rivals.iter().any(is_tied);
         (!rivals.is_empty(), needs_answer)
     }
@@ -373,12 +389,14 @@ impl<'a> SourceDraft<'a, '_> {
         let is_absent = best.basis == Basis::Absent;
         let is_guess = best.basis > Basis::Named && !(is_absent && self.child.is_some());
         let (has_rival, is_tied) = self.rivals(&amounts, &identities);
-        is_unclear = (is_unclear && identities.is_empty())
-            || is_tied
+        let is_proven = !identities.is_empty();
+        if is_proven || best.basis == Basis::Total {
+            is_unclear = self.may_be_gross(best, &identities);
+        }
+        is_unclear |= is_tied
             || self.has_unnamed_money()
             || (is_absent && !has_amount_in_lines && self.may_have_money(self.table, &self.sample))
             || (best.basis == Basis::Price && self.may_lack_count(self.table, &self.sample));
-        let is_proven = !identities.is_empty();
         let is_doubtful =
             is_unclear || (!is_proven && (self.is_of_order(best) || is_guess || has_rival));
         let options = amounts.iter().map(Amount::option).collect();
@@ -387,7 +405,9 @@ impl<'a> SourceDraft<'a, '_> {
         if is_unclear {
             self.require("amount");
         }
-        identities.retain(|one| amount.formula.column() == Some(one.result));
+        if identities.first().map(|one| one.result) != amount.formula.column() {
+            identities.clear();
+        }
         self.evidence
             .extend(identities.first().map(Identity::evidence));
         self.identities = identities;

@@ -81,7 +81,8 @@ impl Deduction {
         // Shops take off a small share, so that a large one is paid.
         let has_small = sample.any(&|row| number(row) > 0.0 && number(row) < 0.5);
         let is_whole = !sample.any(&|row| number(row).fract() != 0.0);
-        let is_sparse = sample.any(&|row| number(row) == 0.0);
+        let may_be_rate =
+            is_whole || !sample.any(&|row| number(row) == 0.0) || words::RATE.fits(table, name);
         if is_within(1.0) && has_zero && has_small {
             &[Self::Share]
         } else if is_within(1.0) && !has_zero && sample.any(&|row| number(row) == 1.0) {
@@ -92,7 +93,7 @@ impl Deduction {
             &[Self::Negative]
         } else if words::PERCENT.fits(table, name) {
             &[Self::Percent]
-        } else if (is_whole || !is_sparse) && is_within(100.0) && !words::MONEY.fits(table, name) {
+        } else if may_be_rate && is_within(100.0) && !words::MONEY.fits(table, name) {
             &[Self::Amount, Self::Percent]
         } else {
             &[Self::Amount]
@@ -212,17 +213,10 @@ impl<'a> Formula<'a> {
             && !sample.any(&|row| is_sale(row) && grows(row))
     }
 
-    /// What remains after each way to deduct a column, unless that makes a sale negative.
+    /// What remains after each way to deduct a column.
     fn discounted(&self, table: &TableSchema, sample: &Sample, name: &'a Name) -> Vec<Self> {
         let ways = Deduction::possible(table, sample, name).iter();
-        let mut all = Vec::from_iter(ways.map(|how| self.less(name, *how)));
-        let exceeds = |net: &Self| {
-            sample.any(&|row| self.value(sample, row) > 0.0 && net.value(sample, row) < 0.0)
-        };
-        if !all.iter().all(exceeds) {
-            all.retain(|net| !exceeds(net));
-        }
-        all
+        ways.map(|how| self.less(name, *how)).collect()
     }
 
     /// The simplest calculation that gives this column in every sale.
@@ -294,7 +288,9 @@ impl<'a> Formula<'a> {
         let mut formulas = self.with_deductions(table, sample);
         formulas.retain(|one| discounts.iter().any(|name| one.reads(name)));
         let is_deducted = may_be_gross && is_named && sample.spread(discount) == Spread::PerLine;
-        let is_clear = is_deducted && is_gross && formulas.len() == 1;
+        // A coupon's number is no discount.
+        let exceeds = |row| self.value(sample, row) > 0.0 && formulas[0].value(sample, row) < 0.0;
+        let is_clear = is_deducted && is_gross && formulas.len() == 1 && !sample.any(&exceeds);
         formulas.insert(if is_deducted { formulas.len() } else { 0 }, self.clone());
         NetAmounts { formulas, is_clear }
     }

@@ -2,7 +2,7 @@
 //!
 //! An order's amounts form a chain, such as lines, subtotal and total. Its last one was paid.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     Message, message,
@@ -20,6 +20,7 @@ use super::{
 /// These bound the search.
 const ORDERS_MAX: usize = 2_000;
 const TERMS_MAX: usize = 6;
+const RESULTS_MAX: usize = 12;
 /// The percentage of the orders with a discount or a charge in which an identity must hold.
 const MATCH_PERCENT_MIN: usize = 90;
 
@@ -36,6 +37,7 @@ pub(super) struct Identity<'a> {
 /// A column that may change an amount, with its value in each order.
 struct Term<'a> {
     name: &'a Name,
+    is_named: bool,
     ways: Vec<Deduction>,
     values: Vec<Option<f64>>,
 }
@@ -119,58 +121,75 @@ impl<'a, 's> OrderAmounts<'a, 's> {
         pairs.any(|(one, other)| (one - other).abs() > TOLERANCE)
     }
 
-    /// Discounts, and then charges. A number without a name can be either, so only the name of a
-    /// final amount says in which direction its identity runs.
-    fn terms(&self, base: &Formula<'a>, result: &Name) -> Vec<Term<'a>> {
+    /// Discounts, and then charges. A negative fee reduces the payout, and not what was paid.
+    fn terms(&self) -> Vec<Term<'a>> {
         let table = self.table;
         let sample = self.sample;
         let discounts = words::DISCOUNT.columns(table, is_number);
-        let charges = words::CHARGE.columns(table, is_number);
+        let mut charges = words::CHARGE.columns(table, is_number);
+        charges.retain(|name| !discounts.contains(name));
+        charges.retain(|name| sample.any(&|row| sample.number(name, row) > 0.0));
         let mut unnamed = unnamed_numbers(table);
-        unnamed.retain(|_| {
-            is_final(table, result) && !base.column().is_some_and(|one| is_final(table, one))
-        });
-        let mut terms: Vec<Term<'a>> = Vec::new();
-        for &name in discounts.iter().chain(&unnamed).chain(&charges) {
-            let mut ways = vec![Deduction::Negative];
-            if discounts.contains(&name) {
-                ways = Deduction::possible(table, sample, name).to_vec();
-            } else if unnamed.contains(&name) {
+        unnamed.truncate(TERMS_MAX.saturating_sub(discounts.len() + charges.len()));
+        let names = discounts.iter().chain(&unnamed).chain(&charges);
+        let names = names.filter(|name| sample.any(&|row| sample.number(name, row) != 0.0));
+        let terms = names.take(TERMS_MAX).map(|&name| {
+            let mut ways = Vec::new();
+            if !discounts.contains(&name) {
+                ways.push(Deduction::Negative);
+            }
+            if !charges.contains(&name) {
                 ways.extend(Deduction::possible(table, sample, name));
             }
-            let is_new = !base.reads(name) && terms.iter().all(|one| one.name != name);
-            if is_new
-                && terms.len() < TERMS_MAX
-                && sample.any(&|row| sample.number(name, row) != 0.0)
-            {
-                let values = self.values(&Formula::of(&[name]));
-                terms.push(Term { name, ways, values });
+            Term {
+                name,
+                is_named: !unnamed.contains(&name),
+                ways,
+                values: self.values(&Formula::of(&[name])),
             }
-        }
-        terms
+        });
+        terms.collect()
     }
 
-    /// The identities that lead from `base` to a column of money.
-    pub(super) fn identities(&self, base: &Formula<'a>) -> Vec<Identity<'a>> {
-        let mut results = money_columns(self.table);
-        results.retain(|name| !base.reads(name));
-        let sums = self.sums(base);
-        let found = results.into_iter().filter_map(|result| {
-            let search = Search {
-                table: self.table,
-                identity: Identity {
-                    base: base.clone(),
-                    terms: Vec::new(),
-                    result,
-                    matches: 0,
-                    orders: 0,
-                },
-                base: &sums,
-                result: self.sums(&Formula::of(&[result])),
-            };
-            search.find(&sums, &self.terms(base, result), &[])
-        });
-        found.collect()
+    /// The identities that lead from one of `bases` to a column of money.
+    pub(super) fn identities(&self, bases: &[&Formula<'a>]) -> Vec<Identity<'a>> {
+        let table = self.table;
+        let mut results = money_columns(table);
+        results.truncate(RESULTS_MAX);
+        let terms = self.terms();
+        let sums = Vec::from_iter(bases.iter().map(|base| self.sums(base)));
+        let mut found = Vec::new();
+        for result in BTreeSet::from_iter(results) {
+            let is_paid = words::PAID.fits(table, result);
+            let values = self.sums(&Formula::of(&[result]));
+            for (&base, sums) in bases
+                .iter()
+                .zip(&sums)
+                .filter(|(base, _)| !base.reads(result))
+            {
+                // An unnamed number is a charge from one end of an identity, and a discount from
+                // the other. It needs an end that is known.
+                let has_direction =
+                    is_paid || base.column().is_none_or(|one| words::is_gross(table, one));
+                let own = terms.iter().filter(|one| !base.reads(one.name));
+                let own = Vec::from_iter(own.filter(|one| one.is_named || has_direction));
+                let search = Search {
+                    table,
+                    identity: Identity {
+                        base: base.clone(),
+                        terms: Vec::new(),
+                        result,
+                        matches: 0,
+                        orders: 0,
+                    },
+                    base: sums,
+                    result: &values,
+                    is_paid,
+                };
+                found.extend(search.find(sums, &own, &[]));
+            }
+        }
+        found
     }
 }
 
@@ -180,7 +199,9 @@ struct Search<'a, 's> {
     /// Without terms and counts.
     identity: Identity<'a>,
     base: &'s [f64],
-    result: Vec<f64>,
+    result: &'s [f64],
+    /// Whether the result is named as paid, and so may be 0 for an order that was not.
+    is_paid: bool,
 }
 
 impl<'a> Search<'a, '_> {
@@ -188,7 +209,7 @@ impl<'a> Search<'a, '_> {
     fn find(
         &self,
         values: &[f64],
-        terms: &[Term<'a>],
+        terms: &[&Term<'a>],
         applied: &[(&'a Name, Deduction)],
     ) -> Option<Identity<'a>> {
         let Some((term, rest)) = terms.split_first() else {
@@ -212,8 +233,8 @@ impl<'a> Search<'a, '_> {
         let mut orders = 0;
         let mut matches = 0;
         let mut adjusted = 0;
-        for ((value, base), result) in values.iter().zip(self.base).zip(&self.result) {
-            if *result > 0.0 {
+        for ((value, base), result) in values.iter().zip(self.base).zip(self.result) {
+            if *result > 0.0 || (*base > 0.0 && !self.is_paid) {
                 let holds = (value - result).abs() <= allowed;
                 orders += 1;
                 matches += usize::from(holds);

@@ -59,13 +59,12 @@ impl SourceDraft<'_, '_> {
 
     /// Whether a column without well-known values may be a status: it has a few values that differ
     /// between a person's orders, and either a possible name, or codes of which one prevails.
-    fn may_be_status(&self, name: &Name) -> bool {
+    fn may_be_status(&self, name: &Name, unnamed: &[&Name]) -> bool {
         let sample = &self.sample;
         let values = sample.distinct(name, &sample.rows);
         let filled = sample.filled(name, &sample.rows);
         let prevails = |value: &&str| 5 * sample.rows_with(name, value).len() >= 2 * filled;
-        let is_code = unnamed_numbers(self.table).contains(&name)
-            && !sample.spreads(name).contains(&Spread::PerLine);
+        let is_code = unnamed.contains(&name) && !sample.spreads(name).contains(&Spread::PerLine);
         (2..=STATUS_VALUES_MAX).contains(&values.len())
             && (words::POSSIBLE_STATUS.fits(self.table, name)
                 || (is_code && values.iter().any(prevails)))
@@ -135,7 +134,8 @@ impl SourceDraft<'_, '_> {
         });
         let codes = data_columns(table).filter(|one| found.is_empty() && is_code(one.column_type));
         let mut suspects = Vec::from_iter(codes.map(|one| &one.name));
-        suspects.retain(|name| !self.is_refund_table && self.may_be_status(name));
+        let unnamed = unnamed_numbers(table);
+        suspects.retain(|name| !self.is_refund_table && self.may_be_status(name, &unnamed));
         let is_required = found.is_empty() && (is_unnamed || !suspects.is_empty());
         suspects.retain(|name| !others.contains(name));
         others.extend(suspects);

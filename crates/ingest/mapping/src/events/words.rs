@@ -99,17 +99,22 @@ pub(crate) const AMOUNT: Role = Role(
     NOT_PAID,
 );
 /// An amount whose name says nothing else.
-pub(crate) const PLAIN_AMOUNT: Role = Role("line_total line_amount 小计 =金额 =amount", NOT_PAID);
+pub(crate) const PLAIN_AMOUNT: Role = Role(
+    "line_total line_amount 小计 =金额 =amount =销售额 =消费金额",
+    NOT_PAID,
+);
 /// The amount of a whole order, and not of a line or a payment.
 pub(crate) const ORDER_TOTAL: Role = Role(
     "=total order_total grand_total order_value order_amount =revenue total_price total_amount \
-     total_due 订单金额 订单总额 总金额 应付金额",
+     total_due 订单金额 订单总额 订单总金额 =总金额 应付金额",
     NOT_PAID,
 );
 pub(crate) const DISCOUNT: Role = Role(discounts!(), NOT_ADJUSTMENT);
 /// What an order costs besides its goods.
 pub(crate) const CHARGE: Role = Role(charges!(), NOT_ADJUSTMENT);
 pub(crate) const PERCENT: Role = Role("percent percentage pct", "");
+/// 折扣 is as often the share that is paid, in tenths or percent, as an amount.
+pub(crate) const RATE: Role = Role("rate ratio 率 比 折扣", "");
 /// What makes a discount an amount, and no rate.
 pub(crate) const MONEY: Role = Role("金额 amount amt total cents", "");
 pub(crate) const CENTS: Role = Role("cents fen", "");
@@ -228,7 +233,12 @@ fn unqualified(name: &str) -> Phrase {
     if !phrase.has(QUALIFIERS) {
         return phrase;
     }
-    let mut text = format!("_{}_", phrase.snake);
+    // `incl. 19% VAT`
+    let words = phrase
+        .snake
+        .split('_')
+        .filter(|word| word.parse::<u32>().is_err());
+    let mut text = format!("_{}_", Vec::from_iter(words).join("_"));
     for word in concat!(discounts!(), charges!()).split_whitespace() {
         for qualifier in QUALIFIERS.split_whitespace() {
             let forms = if word.is_ascii() {
@@ -242,6 +252,9 @@ fn unqualified(name: &str) -> Phrase {
             for form in forms {
                 text = text.replace(&form, "_");
             }
+            if let Some(start) = text.strip_suffix(&format!("{word}_{qualifier}_")) {
+                text = start.to_owned();
+            }
         }
     }
     Phrase::new(&text)
@@ -249,8 +262,11 @@ fn unqualified(name: &str) -> Phrase {
 
 /// Whether a column is named as an amount before discounts.
 pub(crate) fn is_gross(table: &TableSchema, column: &Name) -> bool {
-    let mut names = column_names(table, column).into_iter();
-    names.any(|name| Phrase::new(name).has("gross before_discount subtotal 折前 折扣前 优惠前"))
+    let mut names = column_names(table, column).into_iter().map(Phrase::new);
+    names.any(|name| {
+        name.has("gross subtotal 折前")
+            || (name.has(discounts!()) && name.has("before without excluding excl ex 不含 前"))
+    })
 }
 
 impl Role {

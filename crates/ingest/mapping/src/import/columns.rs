@@ -12,7 +12,7 @@ use crate::{events::words, phrase::Phrase};
 
 pub(super) const FULL_NAME: &str = "=姓名 =名字 =真实姓名 =客户姓名 =会员姓名 =顾客姓名 =用户姓名 \
     =客户名 =会员名 =顾客名 =客户名称 =会员名称 =顾客名称 =name =fullname =customername \
-    =membername =clientname =contactname";
+    =membername =clientname =contactname =names =customernames =membernames =clientnames";
 const FIRST_NAME: &str = "=firstname =givenname";
 const LAST_NAME: &str = "=lastname =familyname =surname";
 const NICKNAME: &str = "昵称 =nickname";

@@ -21,6 +21,8 @@ use crate::events::questions::{Questionnaire, none_option, plain_option};
 const TOPIC: &str = "customer";
 const BILLING: &str = "*billing";
 const ACCOUNT: &str = "username login 账号 帐号 用户名 会员名";
+/// Agents and influencers have accounts too.
+const BUYER: &str = "customer member client buyer 客户 会员 顾客 买家 =username =用户名";
 /// A shop has fewer accounts of its own, such as those of its cashiers.
 const HANDLES_MIN: usize = 15;
 /// Two columns of text have fewer common values by chance.
@@ -98,7 +100,8 @@ pub(super) fn choose_customer_columns(
             // Who is billed has bought, if no other column says so.
             let is_billed =
                 phrase.has(BILLING) && (has_phones(own) || own.mostly(is_email_address));
-            let is_account = phrase.ends_with(ACCOUNT) && (is_listed || has_handles(own));
+            let is_account =
+                phrase.ends_with(ACCOUNT) && (is_listed || (phrase.has(BUYER) && has_handles(own)));
             ((phrase.has(PERSON) && is_listed) || is_billed || is_account)
                 && !phrase.has(RECIPIENT)
                 && !phrase.has(STAFF)

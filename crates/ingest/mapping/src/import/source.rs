@@ -18,7 +18,8 @@ use crate::{
 };
 
 const SECRET: &str = "*password *passwd pwd salt secret token api_key access_key private_key \
-    activation_key user_pass =pass cvv cvc 密码 密钥 口令 =creditcard =creditcardnumber 信用卡号";
+    activation_key user_pass =pass cvv cvc 密码 密钥 口令 =creditcard =creditcards \
+    *creditcardnumber 信用卡号";
 const HASH_PREFIXES: [&str; 7] = ["$2a$", "$2b$", "$2y$", "$argon2", "pbkdf2", "$P$", "$wp$"];
 /// Longer than any hexadecimal ID that is written with a prefix.
 const BLOB_LENGTH_MIN: usize = 48;

@@ -104,6 +104,35 @@ fn what_may_change_sales_is_never_assumed() {
             ["o1,2,30.00,1.50,0.00", "o2,1,40.00,0.00,2.50"],
             "orders.amount",
         ),
+        (
+            "数量,单价,折扣",
+            ["o1,2,30.00,85", "o2,1,40.00,100"],
+            "orders.amount",
+        ),
+        (
+            "数量,单价,折扣",
+            ["o1,2,30.00,8.5", "o2,1,40.00,"],
+            "orders.amount",
+        ),
+        (
+            "qty,price,coupon",
+            ["o1,2,30.00,10234", "o2,1,40.00,"],
+            "orders.amount",
+        ),
+        // The identity holds in both directions, or ends before the last amount.
+        (
+            "amount,savings,total_price",
+            ["o1,9.50,1.00,10.50", "o2,5.00,0.00,5.00"],
+            "orders.amount",
+        ),
+        (
+            "商品金额,运费,合计金额,积分抵扣,结算金额",
+            [
+                "o1,10.50,1.00,11.50,2.00,9.50",
+                "o2,5.00,0.00,5.00,0.00,5.00",
+            ],
+            "orders.amount",
+        ),
         ("total,state", ["o1,3.50,1", "o2,4.00,4"], "orders.status"),
         (
             "total,status,cancel_requested",
@@ -113,5 +142,34 @@ fn what_may_change_sales_is_never_assumed() {
     ] {
         let questions = required(&proposal(columns, &rows));
         assert!(questions.contains(expected), "{columns}: {questions}");
+    }
+}
+
+#[test]
+fn a_part_of_a_payment_or_a_payout_is_not_the_sales() {
+    for (columns, rows, expected) in [
+        (
+            "amount,tax,cash_amount,card_amount",
+            ["o1,10.00,0.80,10.80,0.00", "o2,5.00,0.40,0.00,5.40"],
+            "amount",
+        ),
+        (
+            "total,fee,net_amount",
+            ["o1,10.00,-0.30,9.70", "o2,5.00,-0.15,4.85"],
+            "total",
+        ),
+        (
+            "吊牌总金额,销售额",
+            ["o1,10.00,8.50", "o2,5.00,4.00"],
+            "销售额",
+        ),
+        (
+            "net_amount,total_incl_19_vat",
+            ["o1,10.00,11.90", "o2,5.00,5.95"],
+            "total_incl_19_vat",
+        ),
+    ] {
+        let found = proposal(columns, &rows);
+        assert_eq!(found.event.sources[0].amount, scalar(expected), "{columns}");
     }
 }

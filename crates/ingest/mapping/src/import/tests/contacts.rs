@@ -29,3 +29,21 @@ fn a_contact_that_agrees_with_the_list_is_the_buyers_unless_it_is_a_recipients()
     assert_eq!(identifiers("billing_email", others), "member");
     assert_eq!(identifiers("shipping_email", own), "member");
 }
+
+#[test]
+fn only_the_accounts_of_buyers_are_assumed_to_be_customers() {
+    for (header, is_customer) in [("买家账号", true), ("Username", true), ("达人账号", false)]
+    {
+        let rows = (0..40).map(|row| format!("E{row},2026-01-01,fan_{},9.5", row % 20));
+        let rows = Vec::from_iter(rows).join(";");
+        let found = model(&[sample(
+            "orders.csv",
+            &format!("订单号,下单时间,{header},实付金额;{rows}"),
+        )]);
+        assert_eq!(found.tables.len(), usize::from(is_customer), "{header}");
+        assert_eq!(
+            found.questions.iter().any(|one| one.is_required),
+            !is_customer
+        );
+    }
+}
