@@ -218,6 +218,7 @@ async fn proposal(
     };
     for table in &mut model.tables {
         table.gains_columns &= scope.has_safe_defaults;
+        hints.group_guests(table, input.answers);
         // Without a key, a corrected row would count beside the one that lacks its amount.
         let is_range = matches!(next_files.get(&table.name), Some(NextFile::Range { .. }));
         if is_range && scope.has_safe_defaults {

@@ -312,3 +312,53 @@ fn an_export_without_names_asks_for_each_part() -> Result<()> {
     ];
     check_layout("c1,c2,c3,c4,c5", ["3.25,2", "3.50,1"], &answers)
 }
+
+#[test]
+fn the_total_of_a_guests_order_counts_once_in_the_first_figures() -> Result<()> {
+    let server = Server::start()?;
+    let text = csv("id,ref,customer_id,date,sku,total", 0..60, |line| {
+        let order = line / 2;
+        let (customer, day) = (order % 7, 1 + order);
+        format!(
+            "{line},K{order},{customer},2026-05-{day:02},S{},10.00",
+            line % 2
+        )
+    });
+    let files = export(&server, "shop", &[("sales.csv", &text)])?;
+    check_purchase(&import(&server, &files)?, &totals(30, 6))
+}
+
+#[test]
+fn headers_in_camel_case_keep_their_words() -> Result<()> {
+    let header = "OrderNo,CustomerID,Date,SellingPriceCents,UnitsSold";
+    check_layout(header, ["325,2", "350,1"], &[])
+}
+
+#[test]
+fn returns_whose_amounts_are_only_in_their_lines_are_refunds() -> Result<()> {
+    let server = Server::start()?;
+    let is_return = |order| order >= 30;
+    let orders = csv("order_id,customer_id,date,type", 0..33, |order| {
+        let kind = if is_return(order) { "Return" } else { "Sale" };
+        format!(
+            "K{order},B{},2026-05-{:02},{kind}",
+            order % 6,
+            1 + order % 28
+        )
+    });
+    let lines = csv("order_id,sku,qty,price", 0..33, |order| {
+        format!(
+            "K{order},tea,{},5.00",
+            if is_return(order) { -1 } else { 2 }
+        )
+    });
+    let files = export(
+        &server,
+        "shop",
+        &[("orders.csv", &orders), ("lines.csv", &lines)],
+    )?;
+    let purchase = &import(&server, &files)?["purchase"];
+    assert_eq!(purchase["occurrences"], 30);
+    assert_eq!(purchase["net_amount"], "285.00");
+    Ok(())
+}

@@ -198,29 +198,28 @@ async fn propose_model(
             None => ask_open_question(session, &model.questions).await?,
         };
         let Some((key, value)) = answer else {
-            check_purchase_answers(session.connection, request, given).await?;
-            return Ok(model);
+            if given.is_empty() {
+                return Ok(model);
+            }
+            request.answers.extend(given.clone());
+            return propose_with_purchase_answers(session.connection, request).await;
         };
         request.answers.insert(key, value);
     }
 }
 
-/// Rejects an answer to a question that the purchase cannot have, whatever the rows are.
-async fn check_purchase_answers(
+/// The key of an order also groups its guests. Rejects an answer to a question that the purchase
+/// cannot have, whatever the rows are.
+async fn propose_with_purchase_answers(
     connection: &Connection,
-    mut request: ProposeImportRequest,
-    answers: &BTreeMap<String, String>,
-) -> Result<(), Failure> {
-    if answers.is_empty() {
-        return Ok(());
-    }
-    request.answers.extend(answers.clone());
+    request: ProposeImportRequest,
+) -> Result<ProposeImportResponse, Failure> {
     match connection.propose_import(request).await {
         Err(error) if error.kind == ErrorKind::Invalid => Err(Failure::Usage(format!(
             "nothing was imported: {}; write each --answer as it is printed with its question",
             error.message
         ))),
-        checked => Ok(checked.map(drop)?),
+        model => Ok(model?),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Derives the amount of a source.
 
+use std::collections::BTreeSet;
+
 use tagma_core::{
     Message,
     business_event::EventSource,
@@ -14,7 +16,7 @@ use super::{
     reconcile::{Identity, OrderAmounts, is_final},
     sample::{Sample, Spread},
     source::{SourceDraft, expression},
-    words::{self, is_number, is_text},
+    words::{self, is_code, is_number, is_text},
 };
 
 /// A column with greater numbers is not offered as the quantity of a line.
@@ -91,6 +93,27 @@ pub fn currency_column<'t>(table: &'t TableSchema, source: &EventSource) -> Opti
         .iter()
         .any(|one| one.name == *column || words::CONVERTED.fits(table, &one.name));
     (!has_rate && !converts).then_some(column)
+}
+
+/// Whether a price is that of a whole line. A product determines the price of one unit, so the
+/// column then has more values per product than it has after a division by the quantity.
+pub(super) fn includes_quantity(table: &TableSchema, sample: &Sample, price: &Name) -> bool {
+    let mut products = words::PRODUCT_KEY.columns(table, is_code);
+    products.extend(words::ITEM.columns(table, is_code));
+    let quantities = words::QUANTITY.columns(table, is_number);
+    let Some((product, quantity)) = products.first().zip(quantities.first()) else {
+        return false;
+    };
+    let prices = |divisor: &dyn Fn(usize) -> f64| {
+        let cents = |row| (100.0 * sample.number(price, row) / divisor(row)).round() as i64;
+        let rows = sample
+            .rows
+            .iter()
+            .filter(|row| sample.number(quantity, **row) > 0.0);
+        BTreeSet::from_iter(rows.map(|row| (sample.text(product, *row), cents(*row)))).len()
+    };
+    5 * prices(&|row| sample.number(quantity, row)) <= 4 * prices(&|_| 1.0)
+        && sample.any(&|row| sample.number(quantity, row) > 1.0)
 }
 
 /// Whether a column has only small whole numbers besides 0, as a quantity does.
@@ -190,7 +213,9 @@ impl<'a> SourceDraft<'a, '_> {
         if is_zero || self.is_set_flag(name) || sample.is_share(name) {
             Basis::Unnamed
         } else if !is_paid && !words::AMOUNT.fits(table, name) {
-            if words::PRICE.fits(table, name) {
+            if words::PRICE.fits(table, name) && includes_quantity(table, sample, name) {
+                Basis::Named
+            } else if words::PRICE.fits(table, name) {
                 Basis::Price
             } else {
                 Basis::Unnamed

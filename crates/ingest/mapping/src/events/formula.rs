@@ -267,7 +267,11 @@ impl<'a> Formula<'a> {
         let result_of = |gross: &Self| {
             let ways = Deduction::ALL.map(|how| gross.less(discount, how));
             let is_net = |result: &&Name| ways.iter().any(|way| way.equals(table, sample, result));
-            numbers(table).into_iter().find(is_net).filter(|_| is_named)
+            // Points can equal the amount too.
+            let mut results = money_columns(table)
+                .into_iter()
+                .chain(unnamed_numbers(table));
+            results.find(is_net).filter(|_| is_named)
         };
         if let Some(net) = result_of(self) {
             return clear(Self::of(&[net]));
@@ -296,7 +300,7 @@ impl<'a> Formula<'a> {
     }
 
     /// The numbers without a known name that behave like a discount or a refund of this amount:
-    /// they are shares, or many rows lack them and none exceeds the amount.
+    /// they are shares, or many rows lack them and each is a percentage or within the amount.
     pub(super) fn possible_deductions(
         &self,
         table: &'a TableSchema,
@@ -314,7 +318,7 @@ impl<'a> Formula<'a> {
             !self.reads(name)
                 && sample.any(&|row| ![0.0, 1.0].contains(&number(row)))
                 && (is_sparse || !sample.any(&|row| number(row) > 1.0))
-                && !sample.any(&|row| number(row) > self.value(sample, row).abs().max(1.0))
+                && !sample.any(&|row| number(row) > self.value(sample, row).abs().max(100.0))
         });
         found
     }

@@ -1,4 +1,5 @@
-//! Decides whether another table of orders has sales that the event lacks.
+//! Compares another table with the sources of an event: whose orders it names, and whether it has
+//! sales that they lack.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,15 +7,17 @@ use tagma_core::{
     business_event::EventSource,
     error::ServiceResult as Result,
     message,
-    schema::{ColumnType, TableSchema},
+    schema::{ColumnType, Name, TableSchema},
 };
 
 use super::{
-    amounts::money_columns,
+    amounts::{money_columns, refund_columns},
+    lookups::MATCH_PERCENT_MIN,
     prepaid::holds_top_ups,
     propose::{EventDraft, named_table},
     sample::Sample,
-    source::DerivedSource,
+    source::{DerivedSource, order_columns},
+    words::{data_columns, is_code},
 };
 
 /// With this percentage of its sales in a source, a table is a copy of that source.
@@ -95,6 +98,65 @@ impl<'a> SampledSales<'a> {
 }
 
 impl EventDraft<'_> {
+    /// The column of a table of refunds whose values are the order numbers of a source. Few refunds
+    /// share their order, unlike a quantity that is some order's number by chance.
+    pub(super) async fn column_with_orders<'t>(
+        &self,
+        table: &'t TableSchema,
+    ) -> Result<Option<&'t Name>> {
+        let sample = Sample::read(self.host, table).await?;
+        let codes = data_columns(table).filter(|one| is_code(one.column_type));
+        let mut names = Vec::from_iter(codes.map(|one| &one.name));
+        names.retain(|name| 4 * sample.distinct(name, &sample.rows).len() > 3 * sample.rows.len());
+        names.retain(|name| !refund_columns(table).contains(name));
+        let mut found = Vec::new();
+        for name in names {
+            for source in &self.event.sources {
+                if let [number] = source.occurrence.as_slice()
+                    && sample
+                        .match_percent(self.host, name, &source.table, number)
+                        .await?
+                        >= MATCH_PERCENT_MIN
+                {
+                    // Refunds that are numbered from 1 are among the orders too.
+                    if name == number {
+                        return Ok(Some(name));
+                    }
+                    found.push(name);
+                }
+            }
+        }
+        found.dedup();
+        Ok(found
+            .first()
+            .copied()
+            .filter(|name| found.len() == 1 && !table.key.contains(name)))
+    }
+
+    /// The position of the source that has most of the order numbers of `derived`.
+    pub(super) async fn source_with_orders_of(
+        &self,
+        derived: &DerivedSource,
+    ) -> Result<Option<usize>> {
+        for (position, source) in self.event.sources.iter().enumerate() {
+            let Some(other) = source.occurrence.first() else {
+                continue;
+            };
+            // A table with numbers of its own may also name the receipt that paid for each row.
+            let table = named_table(self.saved, &derived.source.table)?;
+            let same = order_columns(table).into_iter().filter(|own| *own == other);
+            let numbers = Vec::from_iter(derived.source.occurrence.iter().take(1).chain(same));
+            for own in numbers {
+                let sample = &derived.sample;
+                let percent = sample.match_percent(self.host, own, &source.table, other);
+                if percent.await? >= MATCH_PERCENT_MIN {
+                    return Ok(Some(position));
+                }
+            }
+        }
+        Ok(None)
+    }
+
     /// Whether `derived` becomes a source beside the event's others.
     pub(super) async fn accepts_source(
         &mut self,

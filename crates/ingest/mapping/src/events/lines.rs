@@ -1,7 +1,7 @@
 //! Derives the `lines` of a source from a child of its table.
 
 use tagma_core::{
-    business_event::{Definitions, SourceLines, StatusClass, column},
+    business_event::{Definitions, EventSource, Refunds, SourceLines, StatusClass, column},
     error::ServiceResult as Result,
     message,
     schema::{Name, TableSchema},
@@ -9,7 +9,7 @@ use tagma_core::{
 };
 
 use super::{
-    amounts::money_columns,
+    amounts::{includes_quantity, money_columns},
     formula::{Formula, numbers, unnamed_numbers},
     questions::{none_option, plain_option},
     sample::Sample,
@@ -79,6 +79,11 @@ fn named_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> (Vec<Formula<'a
     }
     prices.retain(|name| !sample.is_share(name));
     let mut named = words::AMOUNT.columns(child, is_number);
+    for price in prices.extract_if(.., |name| includes_quantity(child, sample, name)) {
+        if !named.contains(&price) {
+            named.push(price);
+        }
+    }
     // `total_price` is named like both.
     let unit_price = prices.iter().copied().find(|name| !named.contains(name));
     if let Some((price, quantity)) = unit_price.zip(quantity) {
@@ -134,6 +139,7 @@ impl<'a> SourceDraft<'a, '_> {
             lines.refund = refunds.get(chosen).copied().map(column);
         }
         let links = child.parent_key().unwrap_or(&self.table.key);
+        self.refund_negative_lines(child, links, &mut lines).await?;
         for name in data_columns(child).map(|one| &one.name) {
             let value = Some(column(name));
             let is_technical = links.contains(name)
@@ -144,6 +150,45 @@ impl<'a> SourceDraft<'a, '_> {
             }
         }
         self.source.lines = Some(Box::new(lines));
+        Ok(())
+    }
+
+    /// Returns may be orders of another kind, whose amounts are only in their negative lines.
+    /// The source's filter omits those orders, so their lines become its refunds.
+    async fn refund_negative_lines(
+        &mut self,
+        child: &TableSchema,
+        links: &[Name],
+        lines: &mut SourceLines,
+    ) -> Result<()> {
+        let is_needed = self.selects_event && self.source.amount.is_none();
+        let Some(amount) = lines
+            .amount
+            .clone()
+            .filter(|_| is_needed && lines.refund.is_none())
+        else {
+            return Ok(());
+        };
+        let mut is_negative = false;
+        for column in amount.columns() {
+            is_negative |= !words::DISCOUNT.fits(child, &column.name)
+                && self.host.has_negative(&child.name, &column.name).await?;
+        }
+        if !is_negative {
+            return Ok(());
+        }
+        let with_filter = |test: String| -> Result<Scalar> {
+            let tests = lines.filter.iter().cloned().chain([expression(&test)?]);
+            Ok(Scalar::And(tests.collect()).normalize())
+        };
+        let refunds = EventSource {
+            filter: Some(with_filter(format!("({amount}) < 0"))?),
+            occurrence: links.to_vec(),
+            amount: Some(amount.clone()),
+            ..EventSource::new(child.name.clone())
+        };
+        lines.filter = Some(with_filter(format!("coalesce({amount}, 0) >= 0"))?);
+        self.source.refunds = Some(Refunds::Table(Box::new(refunds)));
         Ok(())
     }
 

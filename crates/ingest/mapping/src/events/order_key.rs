@@ -14,7 +14,8 @@ use super::{
 const ORDERS_MIN: usize = 10;
 
 impl<'a> SourceDraft<'a, '_> {
-    pub(super) fn choose_order(&mut self, time: &Name) -> Result<()> {
+    /// `known` has the order numbers of another table.
+    pub(super) fn choose_order(&mut self, time: &Name, known: Option<&Name>) -> Result<()> {
         if self.child.is_some_and(|child| child.parent_key().is_some()) {
             self.source.occurrence.clone_from(&self.table.key);
             return Ok(());
@@ -23,7 +24,11 @@ impl<'a> SourceDraft<'a, '_> {
             self.source.occurrence = link.to_vec();
             return Ok(());
         }
-        let (mut keys, is_doubtful) = self.likely_keys(time);
+        let (mut keys, mut is_doubtful) = self.likely_keys(time);
+        if let Some(known) = known.filter(|_| keys.is_empty()) {
+            keys.push(vec![known.clone()]);
+            is_doubtful = false;
+        }
         keys.push(Vec::new());
         let answer = self.answer("order");
         let is_unnamed = self.has_unnamed_money();

@@ -18,14 +18,14 @@ use super::{
     concepts::Headers,
     host::Host,
     lines::{has_only_unnamed_numbers, line_tables, orders_of},
-    lookups::{Linker, MATCH_PERCENT_MIN, link_columns},
+    lookups::{Linker, link_columns},
     prepaid::holds_top_ups,
     properties::{SourcePart, add_properties, share_with_refunds},
     questions::{
         Question, Questionnaire, invalid, none_option, plain_option, purchase_question_table,
     },
     sample::Sample,
-    source::{DerivedSource, derive, expression, order_columns, time_columns},
+    source::{SourceRole, derive, expression, order_columns, time_columns},
     words::{self, is_number},
 };
 
@@ -341,8 +341,8 @@ impl EventDraft<'_> {
             return Ok(());
         }
         let children = line_tables(self.saved, table);
-        let questionnaire = &mut self.questionnaire;
-        let mut derived = derive(self.host, table, &children, false, questionnaire).await?;
+        let role = SourceRole::Orders(&children);
+        let mut derived = derive(self.host, table, role, &mut self.questionnaire).await?;
         if let Some(known) = known {
             keep_choices(self.event.sources.remove(known), &mut derived.source);
         } else if !self.event.sources.is_empty() && !self.accepts_source(table, &derived).await? {
@@ -394,35 +394,13 @@ impl EventDraft<'_> {
         Ok(())
     }
 
-    /// The position of the source that has most of the order numbers of `derived`.
-    pub(super) async fn source_with_orders_of(
-        &self,
-        derived: &DerivedSource,
-    ) -> Result<Option<usize>> {
-        for (position, source) in self.event.sources.iter().enumerate() {
-            let Some(other) = source.occurrence.first() else {
-                continue;
-            };
-            // A table with numbers of its own may also name the receipt that paid for each row.
-            let table = named_table(self.saved, &derived.source.table)?;
-            let same = order_columns(table).into_iter().filter(|own| *own == other);
-            let numbers = Vec::from_iter(derived.source.occurrence.iter().take(1).chain(same));
-            for own in numbers {
-                let sample = &derived.sample;
-                let percent = sample.match_percent(self.host, own, &source.table, other);
-                if percent.await? >= MATCH_PERCENT_MIN {
-                    return Ok(Some(position));
-                }
-            }
-        }
-        Ok(None)
-    }
-
     async fn add_refunds(&mut self, table: &TableSchema) -> Result<()> {
         if self.event.tables().contains(&&table.name) {
             return Ok(());
         }
-        let mut derived = derive(self.host, table, &[], true, &mut self.questionnaire).await?;
+        let number = self.column_with_orders(table).await?;
+        let role = SourceRole::Refunds(number);
+        let mut derived = derive(self.host, table, role, &mut self.questionnaire).await?;
         let matched = match &table.parent {
             Some(parent) => self
                 .event
@@ -462,6 +440,9 @@ impl EventDraft<'_> {
             options.collect(),
             likely.is_none(),
         )?;
+        if matched.is_none() {
+            self.questionnaire.require(&table.name, "of");
+        }
         if let Some(target) = targets[chosen] {
             if derived.source.occurrence.len() != sources[target].occurrence.len() {
                 derived.source.occurrence.clear();
@@ -529,9 +510,7 @@ impl EventDraft<'_> {
         if amounts.is_empty() {
             return Ok(());
         }
-        for question in &mut asked.questions {
-            question.is_open &= question.key != amount_key;
-        }
+        asked.settle(&source.table, topic);
         options.push(none_option());
         let text = message!("proposal_line_amount", "What is the amount of one line?");
         let chosen = asked.decide(&source.table, "price", text, options, true)?;

@@ -88,6 +88,15 @@ impl Questionnaire<'_> {
         }
     }
 
+    /// Closes a question that a later decision has made unnecessary.
+    pub(crate) fn settle(&mut self, table: &Name, topic: &str) {
+        let key = format!("{table}.{topic}");
+        for question in self.questions.iter_mut().filter(|one| one.key == key) {
+            question.is_open = false;
+            question.is_required = false;
+        }
+    }
+
     /// Rejects an answer to a question that was not asked.
     pub(crate) fn finish(self) -> Result<Vec<Question>> {
         let is_asked = |key: &String| {

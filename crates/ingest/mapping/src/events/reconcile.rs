@@ -253,7 +253,8 @@ impl<'a> Search<'a, '_> {
 }
 
 impl<'a> SourceDraft<'a, '_> {
-    /// Reports in how many orders the lines of the child table add up to the order's total.
+    /// Reports in how many orders the lines of the child table add up to the order's total,
+    /// or without one, to a negative sum.
     pub(super) fn compare_lines(
         &mut self,
         child: &TableSchema,
@@ -263,14 +264,23 @@ impl<'a> SourceDraft<'a, '_> {
         let Some(link) = child.parent_key().filter(|_| !amount.factors.is_empty()) else {
             return;
         };
-        let Some(total) = self.amount.column() else {
-            return;
-        };
         let mut sums: BTreeMap<Vec<Option<&str>>, f64> = BTreeMap::new();
         for &row in &lines.rows {
             let key = link.iter().map(|name| lines.text(name, row)).collect();
             *sums.entry(key).or_default() += amount.value(lines, row);
         }
+        let Some(total) = self.amount.column() else {
+            let orders = sums.values().filter(|sum| **sum < 0.0).count();
+            if orders > 0 && !self.selects_event {
+                self.evidence.push(message!(
+                    "evidence_negative_orders",
+                    "{orders} sampled orders have a negative sum of lines. They reduce sales, and \
+                     count as orders",
+                    orders
+                ));
+            }
+            return;
+        };
         let sample = &self.sample;
         let differences = Vec::from_iter(sample.rows.iter().filter_map(|row| {
             let key = Vec::from_iter(self.table.key.iter().map(|name| sample.text(name, *row)));

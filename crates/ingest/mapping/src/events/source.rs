@@ -73,14 +73,22 @@ pub(super) struct SourceDraft<'a, 'q> {
     questionnaire: &'a mut Questionnaire<'q>,
 }
 
-/// `children` are the tables that may have its lines, the most likely first.
+/// What a source is derived as.
+#[derive(Clone, Copy)]
+pub(super) enum SourceRole<'a> {
+    /// With the tables that may have its lines, the most likely first.
+    Orders(&'a [&'a TableSchema]),
+    /// With the column whose values are known order numbers.
+    Refunds(Option<&'a Name>),
+}
+
 pub(super) async fn derive(
     host: &dyn Host,
     table: &TableSchema,
-    children: &[&TableSchema],
-    is_refund_table: bool,
+    role: SourceRole<'_>,
     questionnaire: &mut Questionnaire<'_>,
 ) -> Result<DerivedSource> {
+    let is_refund_table = matches!(role, SourceRole::Refunds(_));
     let mut draft = SourceDraft {
         host,
         table,
@@ -108,8 +116,13 @@ pub(super) async fn derive(
         draft.choose_event().await?;
     }
     let time = draft.choose_time()?;
-    draft.choose_child(children)?;
-    draft.choose_order(time)?;
+    match role {
+        SourceRole::Orders(children) => {
+            draft.choose_child(children)?;
+            draft.choose_order(time, None)?;
+        }
+        SourceRole::Refunds(number) => draft.choose_order(time, number)?,
+    }
     draft.choose_status().await?;
     draft.choose_payment_time()?;
     draft.choose_cancel_time()?;

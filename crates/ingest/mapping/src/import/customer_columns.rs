@@ -18,7 +18,7 @@ use super::{
 };
 use crate::events::questions::{Questionnaire, none_option, plain_option};
 
-const TOPIC: &str = "customer";
+pub(super) const TOPIC: &str = "customer";
 const BILLING: &str = "*billing";
 const ACCOUNT: &str = "username login 账号 帐号 用户名 会员名";
 /// Agents and influencers have accounts too.
@@ -123,6 +123,7 @@ pub(super) fn choose_customer_columns(
         // Where no names show the orders, any dated numbers may be the sales.
         let may_have_sales = orders::has_orders(source, sources)
             || (orders::is_refunds(source) && sources.len() > 1)
+            || (decision.role.is_none() && orders::names_orders(source, sources))
             || (!has_named_orders && orders::may_have_orders(source));
         let loses_sales = is_missing && assumed.is_none() && may_have_sales;
         let is_doubtful = loses_sales || by_values.is_some();

@@ -13,6 +13,7 @@ use tagma_core::{
 use super::{
     ColumnSample, ImportModel, PlannedIdentifier, PlannedTable, SkippedSource, TableSample,
 };
+use crate::phrase::Phrase;
 
 /// Every 15 minutes.
 const SCHEDULE: &str = "*/15 * * * *";
@@ -133,7 +134,10 @@ fn column_keys(model: &ImportModel, table: &PlannedTable, samples: &[TableSample
     text += &section("sensitivity", levels);
     let renamed = loaded.iter().filter(|column| {
         let header = column.header.trim();
-        !header.is_empty() && header.to_lowercase() != column.name.as_str()
+        let name = column.name.as_str();
+        // Only the header of `sellingprice` says where its words end.
+        let has_more_words = Phrase::new(header).snake != Phrase::new(name).snake;
+        !header.is_empty() && (header.to_lowercase() != name || has_more_words)
     });
     let headers = renamed.map(|column| (&column.name, column.header.trim().to_owned()));
     text += &section("display_names", headers);

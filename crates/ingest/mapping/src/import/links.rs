@@ -2,8 +2,14 @@
 
 use tagma_core::{error::ServiceResult as Result, message, schema::ColumnType};
 
-use super::source::{Field, Link, Source, is_placeholder};
-use crate::events::questions::{Questionnaire, none_option, plain_option};
+use super::{
+    people::contacts,
+    source::{Field, Link, Source, is_placeholder},
+};
+use crate::events::{
+    questions::{Questionnaire, none_option, plain_option},
+    words,
+};
 
 const CONFIRMED_PERCENT: usize = 90;
 const POSSIBLE_PERCENT: usize = 50;
@@ -237,9 +243,11 @@ impl LinkFinder<'_> {
         if source.key == [position] || field.phrase.has(MEASURE) {
             return None;
         }
+        let is_product = field.rank(&words::PRODUCT_KEY).is_some();
         let mut found = Vec::from_iter(self.targets.iter().filter(|target| {
             let percent = || target.percent_of(field, UNNAMED_VALUES_MIN);
             target.source != own
+                && !(is_product && self.sources[target.source].noun.is_customer_table())
                 && target.field.column_type == field.column_type
                 && percent().is_some_and(|percent| percent >= UNNAMED_PERCENT)
         }));
@@ -265,6 +273,7 @@ impl LinkFinder<'_> {
         let all = Vec::from_iter(positions.filter_map(|field| self.candidates(own, field)));
         let is_connected = all.iter().any(|one| one.evidence != Evidence::Chance)
             || source.noun.is_customer_table()
+            || !contacts(source).is_empty()
             || source
                 .fields
                 .iter()

@@ -8,7 +8,10 @@ use tagma_core::{
     schema::{Name, TableKind},
 };
 
-use super::{PlannedTable, source::Source};
+use super::{
+    PlannedTable,
+    source::{Field, Source},
+};
 use crate::events::{
     Content,
     questions::{Questionnaire, none_option, plain_option},
@@ -76,6 +79,29 @@ pub(super) fn is_payments_or_refunds(source: &Source<'_>) -> bool {
 fn belongs_to_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
     let mut links = source.links.iter();
     links.any(|link| source.key != [link.field] && has_order_name(&sources[link.target]))
+}
+
+/// Whether its rows are dated amounts that each name an order in a file of lines, as refunds do.
+pub(super) fn names_orders(source: &Source<'_>, sources: &[Source<'_>]) -> bool {
+    let mut others = sources.iter().filter(|other| {
+        other.name != source.name && (has_orders(other, sources) || may_have_orders(other))
+    });
+    let names = |field: &Field<'_>, number: &Field<'_>| {
+        field.is_code()
+            && field.is_mostly_unique()
+            && field.rank(&words::PRODUCT_KEY).is_none()
+            && 2 * field.values.intersection(&number.values).count() > field.values.len()
+    };
+    let is_named = |number: &Field<'_>| source.fields.iter().any(|field| names(field, number));
+    source.has_amount()
+        && !source.activity_dates().is_empty()
+        && others.any(|other| {
+            other
+                .fields
+                .iter()
+                .filter(|one| one.is_code())
+                .any(is_named)
+        })
 }
 
 fn has_products(source: &Source<'_>) -> bool {

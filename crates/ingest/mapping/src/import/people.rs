@@ -119,7 +119,7 @@ fn customer_column(source: &Source<'_>) -> Option<usize> {
     })
 }
 
-fn contacts(source: &Source<'_>) -> Vec<usize> {
+pub(super) fn contacts(source: &Source<'_>) -> Vec<usize> {
     source.fields_where(|field| contact_type(field).is_some())
 }
 

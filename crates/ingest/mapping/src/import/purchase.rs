@@ -42,6 +42,25 @@ pub struct PurchaseHints {
     pub unclassified: Vec<StatusTotal>,
     /// By table, the column with the amount that each of its rows should have.
     pub line_amounts: BTreeMap<Name, Name>,
+    /// By table, the columns that identify an order.
+    pub order_keys: BTreeMap<Name, Vec<Name>>,
+}
+
+impl PurchaseHints {
+    /// Groups the guests of a new table by their orders, as `answers` or else the samples identify
+    /// them. Otherwise, the first figures count each group as an order.
+    pub fn group_guests(&self, table: &mut PlannedTable, answers: &BTreeMap<String, String>) {
+        let answer = answers.get(&format!("{}.order", table.name));
+        let answer = answer.map(|text| text.split(", ").flat_map(Name::new).collect());
+        let key: Vec<Name> = answer
+            .or_else(|| self.order_keys.get(&table.name).cloned())
+            .unwrap_or_default();
+        let is_split = table.guests_by.iter().any(|name| !key.contains(name));
+        if is_split && !table.exists && !key.is_empty() && key.iter().all(|name| table.stores(name))
+        {
+            table.guests_by = key;
+        }
+    }
 }
 
 /// The hints for `model.purchase_tables`. They are empty if the samples give no purchase: the
@@ -81,6 +100,12 @@ pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Res
     unclassified.retain(|_| proposal.questions.iter().all(|one| !one.is_required));
     Ok(PurchaseHints {
         line_amounts: amounts.collect(),
+        order_keys: proposal
+            .event
+            .sources
+            .iter()
+            .map(|one| (one.table.clone(), one.occurrence.clone()))
+            .collect(),
         unclassified,
         answers: request.answers,
         statuses,

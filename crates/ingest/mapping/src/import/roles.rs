@@ -6,7 +6,7 @@ use tagma_core::{Message, error::ServiceResult as Result, message, schema::Table
 
 use super::{
     ImportRequest, PlannedIdentifier,
-    customer_columns::{ChosenColumns, choose_customer_columns},
+    customer_columns::{self, ChosenColumns, choose_customer_columns},
     orders,
     people::{self, IdentifierFinder},
     source::{Link, Source},
@@ -121,6 +121,10 @@ pub(super) fn decide_roles(
                 "it has no column that identifies customers, and is neither the lines nor a \
                  lookup of a table that has one"
             ));
+        }
+        // Once its orders have a customer, a child needs none of its own.
+        if decision.role == Some(SourceRole::Lines) {
+            asked.settle(&source.name, customer_columns::TOPIC);
         }
         confirm(source, decision, asked)?;
     }

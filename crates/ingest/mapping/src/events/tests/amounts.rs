@@ -133,6 +133,11 @@ fn what_may_change_sales_is_never_assumed() {
             ],
             "orders.amount",
         ),
+        (
+            "qty,price,percent_off",
+            ["o1,1,9.50,30", "o2,1,40.00,0"],
+            "orders.amount",
+        ),
         ("total,state", ["o1,3.50,1", "o2,4.00,4"], "orders.status"),
         (
             "total,status,cancel_requested",
@@ -171,5 +176,26 @@ fn a_part_of_a_payment_or_a_payout_is_not_the_sales() {
     ] {
         let found = proposal(columns, &rows);
         assert_eq!(found.event.sources[0].amount, scalar(expected), "{columns}");
+    }
+}
+
+#[test]
+fn a_price_that_grows_with_the_quantity_is_not_multiplied_again() {
+    for (price, expected) in [("7.00", "extended_price"), ("3.50", "extended_price * qty")] {
+        let second = format!("o2,mug,2,{price}");
+        let found = proposal("sku,qty,extended_price", &["o1,mug,1,3.50", &second]);
+        assert_eq!(found.event.sources[0].amount, scalar(expected));
+    }
+}
+
+#[test]
+fn refunds_find_their_orders_by_values_or_are_a_question() {
+    for (order, is_linked) in [("o1", true), ("x9", false)] {
+        let refunds = format!("id,at,note,sale,refund_amount\na,2026-01-02,r1,{order},4.00");
+        let shop = Shop::default().with("orders", "id,at,order_id,amount\na,2026-01-01,o1,10.00");
+        let shop = shop.with("refunds", &refunds);
+        let found = shop.attempt(&["orders", "refunds"], &[]).unwrap().unwrap();
+        assert_eq!(found.event.sources[0].refund_table().is_some(), is_linked);
+        assert_eq!(required(&found), if is_linked { "" } else { "refunds.of" });
     }
 }

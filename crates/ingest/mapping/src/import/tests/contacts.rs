@@ -47,3 +47,22 @@ fn only_the_accounts_of_buyers_are_assumed_to_be_customers() {
         );
     }
 }
+
+#[test]
+fn small_numbers_are_no_members_beside_a_contact() {
+    let rows = |row: fn(usize) -> String| Vec::from_iter((1..=20).map(row)).join(";");
+    let users = rows(|id| format!("{id},u{id}@example.com,U{id}"));
+    let orders = rows(|id| format!("E{id},2026-01-01,u{}@example.com,{id},9.5", 21 - id));
+    let found = model(&[
+        sample(
+            "orders.csv",
+            &format!("order_id,date,email,shelf,total;{orders}"),
+        ),
+        sample("users.csv", &format!("member_id,email,name;{users}")),
+    ]);
+    let columns = found.tables[1]
+        .identifiers
+        .iter()
+        .map(|one| one.column.as_str());
+    assert_eq!(Vec::from_iter(columns), ["email"]);
+}
