@@ -110,27 +110,23 @@ impl EventDraft<'_> {
         names.retain(|name| 4 * sample.distinct(name, &sample.rows).len() > 3 * sample.rows.len());
         names.retain(|name| !refund_columns(table).contains(name));
         let mut found = Vec::new();
-        for name in names {
-            for source in &self.event.sources {
-                if let [number] = source.occurrence.as_slice()
-                    && sample
-                        .match_percent(self.host, name, &source.table, number)
-                        .await?
-                        >= MATCH_PERCENT_MIN
-                {
-                    // Refunds that are numbered from 1 are among the orders too.
-                    if name == number {
-                        return Ok(Some(name));
-                    }
-                    found.push(name);
-                }
+        for source in &self.event.sources {
+            let [number] = source.occurrence.as_slice() else {
+                continue;
+            };
+            for &name in &names {
+                let percent = sample.match_percent(self.host, name, &source.table, number);
+                let matches = percent.await? >= MATCH_PERCENT_MIN;
+                found.extend(matches.then_some((name, name == number)));
             }
         }
-        found.dedup();
-        Ok(found
-            .first()
-            .copied()
-            .filter(|name| found.len() == 1 && !table.key.contains(name)))
+        // Refunds that are numbered from 1 are among the orders too.
+        let only = match found[..] {
+            [(name, _)] if !table.key.contains(name) => Some(name),
+            _ => None,
+        };
+        let named = found.iter().find(|(_, has_same_name)| *has_same_name);
+        Ok(named.map(|(name, _)| *name).or(only))
     }
 
     /// The position of the source that has most of the order numbers of `derived`.
