@@ -149,7 +149,7 @@ async fn delete(store: &Store, due: &[String]) -> Result<usize> {
 mod tests {
     use tagma_core::{
         ShardId,
-        catalog::{JobEnd, JobId},
+        catalog::{FEATURE_LEVEL, JobEnd, JobId},
     };
     use tagma_store::{Nonce, ObjectKind, encode_single};
     use tokio_util::sync::CancellationToken;
@@ -185,6 +185,10 @@ mod tests {
     #[tokio::test]
     async fn only_what_an_earlier_term_left_behind_goes() {
         let mut node = Alone::start().await;
+        node.propose(Command::RaiseLevel {
+            level: FEATURE_LEVEL,
+        })
+        .await;
         let store = Store::open_local(&node.folder.path().join("objects")).expect("a store");
         let shard = ShardId::new(1).expect("a shard");
         let sections = [(shard, b"rows".to_vec())];
@@ -239,7 +243,10 @@ mod tests {
     #[tokio::test]
     async fn nothing_goes_while_a_backup_is_made_and_one_without_a_maker_ends() {
         let node = Alone::start().await;
-        node.propose(Command::RaiseLevel { level: 1 }).await;
+        node.propose(Command::RaiseLevel {
+            level: FEATURE_LEVEL,
+        })
+        .await;
         let store = Store::open_local(&node.folder.path().join("objects")).expect("a store");
         let later = now_micros() + 3_600_000_000;
         let open = |expires_at| Command::OpenBackup { expires_at };

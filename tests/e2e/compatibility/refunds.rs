@@ -6,6 +6,9 @@ use anyhow::Result;
 use tagma_tests::harness::{Server, wait_until};
 
 const TABLES: &str = "
+identifier: member
+priority: 1
+---
 table: sales
 kind: events
 time: at

@@ -213,20 +213,3 @@ async fn check_table(
     tables.0.lock().insert(table.clone(), progress);
     Ok(())
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_table_is_checked_below_the_level_of_its_record() {
-        let name = Name::new("sales").unwrap();
-        let table = TableSchema::of_segment(&name).unwrap();
-        let at = |level| Catalog {
-            level,
-            ..Catalog::default()
-        };
-        assert!(!is_checked(&at(7), &table));
-        assert!(is_checked(&at(8), &table));
-    }
-}

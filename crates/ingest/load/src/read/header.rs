@@ -34,7 +34,7 @@ impl NameRules {
     }
 }
 
-/// A column's name, and its header if that differs by more than case.
+/// A column's name, and its header if that differs by more than case, or its case separates words.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) name: Name,
@@ -142,7 +142,9 @@ impl ColumnNames {
             .chars()
             .take(DISPLAY_NAME_CHARS_MAX)
             .collect();
-        let differs = !shown.is_empty() && shown.to_lowercase() != name.as_str();
+        let mut pairs = shown.chars().zip(shown.chars().skip(1));
+        let is_camel_case = pairs.any(|(first, next)| first.is_lowercase() && next.is_uppercase());
+        let differs = is_camel_case || (!shown.is_empty() && shown.to_lowercase() != name.as_str());
         Ok(Header {
             name,
             display_name: differs.then_some(shown),

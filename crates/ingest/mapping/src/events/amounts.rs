@@ -381,7 +381,8 @@ impl<'a> SourceDraft<'a, '_> {
                 && orders.differ(&best.formula, &other.formula)
         };
         let needs_answer = matches!(best.basis, Basis::Named | Basis::Total)
-            && best.formula.column().is_some()
+            // A number without a name is first only if an equation proves it.
+            && best.formula.column().is_some_and(|one| self.basis(one) != Basis::Unnamed)
             && rivals.iter().any(is_tied);
         (!rivals.is_empty(), needs_answer)
     }

@@ -75,7 +75,7 @@ fn mall_has_paid_totals_and_amounts_per_unit() {
         .with_kind("pms_product_category", "id,name\n1,Wear\n2,Tech", true);
     let found = source(&shop);
     assert_eq!(found.total, scalar("pay_amount"));
-    let amount = scalar("product_price * product_quantity");
+    let amount = scalar("real_amount * product_quantity");
     assert_eq!(lines(&found).amount, amount);
     let lookups = lines(&found).lookups.iter();
     let links = lookups.map(|one| format!("{} {}", one.on[0].0, one.table));
