@@ -362,3 +362,52 @@ fn returns_whose_amounts_are_only_in_their_lines_are_refunds() -> Result<()> {
     assert_eq!(purchase["net_amount"], "285.00");
     Ok(())
 }
+
+#[test]
+fn amounts_for_a_few_orders_may_be_refunds_whatever_their_name() -> Result<()> {
+    let server = Server::start()?;
+    let header = "order_id,customer_id,date,total";
+    let row = |order, total| format!("K{order},B{},2026-05-{:02},{total}", order % 6, 1 + order);
+    let orders = csv(header, 0..30, |order| row(order, "10.00"));
+    let notes = csv(&format!("note_id,{header}"), 0..6, |order| {
+        format!("N{order},{}", row(order, "2.50"))
+    });
+    let files = export(
+        &server,
+        "shop",
+        &[("orders.csv", &orders), ("credit_notes.csv", &notes)],
+    )?;
+    let report = import_answering(&server, &files, &["credit_notes.of=orders"])?;
+    assert_eq!(report["purchase"]["net_amount"], "285.00");
+    Ok(())
+}
+
+#[test]
+fn the_class_of_a_status_also_applies_to_the_returns_of_a_till() -> Result<()> {
+    let server = Server::start()?;
+    let text = csv(
+        "order_id,customer_id,date,status,return_of,amount",
+        0..33,
+        |order| {
+            let sale = order % 30;
+            let rest = if order < 30 {
+                ",10.00".to_owned()
+            } else {
+                format!("K{sale},-5.00")
+            };
+            format!(
+                "K{order},B{},2026-05-{:02},{},{rest}",
+                sale % 6,
+                1 + sale,
+                1 + order % 2
+            )
+        },
+    );
+    let files = export(&server, "shop", &[("sales.csv", &text)])?;
+    let command = ["import", &files, "--yes", "--counted=1", "--counted=2"];
+    assert_eq!(
+        server.client().ask(&command)?["purchase"]["net_amount"],
+        "285.00"
+    );
+    Ok(())
+}

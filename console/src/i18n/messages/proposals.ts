@@ -85,6 +85,7 @@ export default {
   evidence_negative_orders:
     "抽样的订单中有 {orders} 笔的明细之和为负数。它们会冲减销售额，但仍计为订单",
   evidence_unused: "未使用“{column}”，它在样本中相当于销售额的 {percent}%",
+  import_ask_refunds: "“{table}”记录了少数订单的金额。它们是哪张表的退款？",
   proposal_whole_units: "不是",
   proposal_hundredths: "是，除以 100",
   proposal_table_omitted: "未包含“{table}”：明细行需要商品或金额，退款需要客户、时间和金额",

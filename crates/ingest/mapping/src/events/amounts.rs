@@ -309,7 +309,7 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     /// Moves the last amount of a chain of identities to the front. The chain starts at one of the
-    /// first `starts` amounts. Returns the identities that lead to the first amount, the last first.
+    /// first `starts` amounts. Returns the identities that lead to it, the last first.
     fn reconcile(&self, amounts: &mut [Amount<'a>], mut starts: usize) -> Vec<Identity<'a>> {
         let orders = OrderAmounts::new(self.table, &self.sample);
         let bases = amounts.iter().filter(|one| one.basis <= Basis::Price);

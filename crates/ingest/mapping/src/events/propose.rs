@@ -22,7 +22,8 @@ use super::{
     prepaid::holds_top_ups,
     properties::{SourcePart, add_properties, share_with_refunds},
     questions::{
-        Question, Questionnaire, invalid, none_option, plain_option, purchase_question_table,
+        Question, Questionnaire, REFUNDS_TOPIC, invalid, none_option, plain_option,
+        purchase_question_table,
     },
     sample::Sample,
     source::{SourceRole, derive, expression, order_columns, time_columns},
@@ -188,6 +189,18 @@ fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool;
     (is_likely && is_suitable).then_some(signs)
 }
 
+/// The table that is most like orders, and the tables of top-ups. Empty: none is like orders.
+fn likely_orders<'s>(saved: &Definitions<'s>) -> Vec<&'s TableSchema> {
+    let tables = saved.tables.iter().rev();
+    let likely = tables.filter(|one| order_likeness(saved, one).is_some());
+    let Some(best) = likely.max_by_key(|one| order_likeness(saved, one)) else {
+        return Vec::new();
+    };
+    let others = saved.tables.iter().filter(|one| one.name != best.name);
+    let top_ups = others.filter(|one| holds_top_ups(one) && can_be_source(one));
+    once(best).chain(top_ups).collect()
+}
+
 /// The saved event that the request extends, or a new one without sources.
 fn starting_point(saved: &Definitions<'_>, name: Option<&Name>) -> Result<BusinessEvent> {
     let event = |name: &Name| saved.events.iter().find(|one| one.name == *name);
@@ -233,6 +246,14 @@ pub async fn propose(
     let mut warnings = Vec::new();
     for name in &names {
         let table = named_table(saved, name)?;
+        if request
+            .answers
+            .contains_key(&format!("{name}.{REFUNDS_TOPIC}"))
+            && !time_columns(table).is_empty()
+        {
+            refunds.push(table);
+            continue;
+        }
         let table = orders_of(saved, table).unwrap_or(table);
         if table.kind == TableKind::Reference || orders.contains(&table) {
             continue;
@@ -253,14 +274,10 @@ pub async fn propose(
         }
     }
     if orders.is_empty() && event.sources.is_empty() {
-        let tables = saved.tables.iter().rev();
-        let likely = tables.filter(|one| order_likeness(saved, one).is_some());
-        let Some(best) = likely.max_by_key(|one| order_likeness(saved, one)) else {
+        orders = likely_orders(saved);
+        if orders.is_empty() {
             return Ok(None);
-        };
-        orders.push(best);
-        let others = saved.tables.iter().filter(|one| one.name != best.name);
-        orders.extend(others.filter(|one| holds_top_ups(one) && can_be_source(one)));
+        }
     }
     orders.sort_by_key(|table| holds_top_ups(table));
     if refunds.is_empty() && (request.tables.is_empty() || event.sources.is_empty()) {
@@ -435,13 +452,13 @@ impl EventDraft<'_> {
         );
         let chosen = self.questionnaire.decide(
             &table.name,
-            "of",
+            REFUNDS_TOPIC,
             text,
             options.collect(),
             likely.is_none(),
         )?;
         if matched.is_none() {
-            self.questionnaire.require(&table.name, "of");
+            self.questionnaire.require(&table.name, REFUNDS_TOPIC);
         }
         if let Some(target) = targets[chosen] {
             if derived.source.occurrence.len() != sources[target].occurrence.len() {

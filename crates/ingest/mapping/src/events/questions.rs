@@ -15,6 +15,8 @@ const PURCHASE_TOPICS: &str = "event time order status paid cancelled stored_val
     add of card_payments";
 /// The topic of the question about a flag is this, followed by its column.
 pub(super) const FLAG_TOPIC: &str = "flag_";
+/// The topic of the question whose orders a table refunds. An answer makes it a table of refunds.
+pub(crate) const REFUNDS_TOPIC: &str = "of";
 /// The topics of the questions about other events.
 pub(super) const CONCEPT_TOPICS: &str = "kind event_time event_status event_amount";
 

@@ -75,5 +75,15 @@ fn assign(source: &mut EventSource, choice: &StatusChoice) -> bool {
         return false;
     };
     status.classes.insert(choice.value.clone(), choice.class);
+    // Returns in the source's own table have the statuses of its sales.
+    if let Some(Refunds::Table(returns)) = &mut source.refunds
+        && returns.table == source.table
+        && let Some(own) = returns
+            .status
+            .as_mut()
+            .filter(|own| own.value == status.value)
+    {
+        own.classes.insert(choice.value.clone(), choice.class);
+    }
     true
 }

@@ -1,5 +1,7 @@
 //! Recognizes orders and their lines, and chooses the tables of the purchase.
 
+use std::slice::from_ref;
+
 use tagma_core::{
     Message,
     business_event::StatusClass,
@@ -14,7 +16,7 @@ use super::{
 };
 use crate::events::{
     Content,
-    questions::{Questionnaire, none_option, plain_option},
+    questions::{Questionnaire, REFUNDS_TOPIC, none_option, plain_option},
     suggested_class, words,
 };
 
@@ -171,6 +173,21 @@ impl LoadedTable<'_> {
             && !is_void
     }
 
+    /// Whether it has dated amounts for a few of `orders`. Payments and invoices exist for most.
+    fn may_refund(&self, orders: &Self, sources: &[Source<'_>]) -> bool {
+        let source = self.source;
+        let mut links = source.links.iter();
+        matches!(self.table.kind, TableKind::Keyed | TableKind::Events)
+            && !self.table.exists
+            && source.content.is_none()
+            && !source.noun.has(PAYMENTS)
+            && !source.activity_dates().is_empty()
+            && 2 * source.sample.row_count < orders.source.sample.row_count
+            && ((source.has_amount()
+                && links.any(|link| sources[link.target].name == orders.table.name))
+                || names_orders(source, from_ref(orders.source)))
+    }
+
     /// How much it looks like the orders; the lowest is best. `None`: it does not.
     pub(super) fn order_rank(&self, tables: &[Self]) -> Option<(bool, bool, usize)> {
         let source = self.source;
@@ -267,5 +284,20 @@ pub(super) fn purchase_tables(
     });
     names.extend(refunds.map(|one| one.table.name.clone()));
     names.extend(top_ups);
+    for one in tables {
+        let table = &one.table.name;
+        if !names.contains(table) && one.may_refund(orders, sources) {
+            let options = vec![none_option(), plain_option(orders.table.name.as_str())];
+            let text = message!(
+                "import_ask_refunds",
+                "`{table}` has amounts for a few orders. For which table are they refunds?",
+                table
+            );
+            if asked.decide(table, REFUNDS_TOPIC, text, options, true)? > 0 {
+                names.push(table.clone());
+            }
+            asked.require(table, REFUNDS_TOPIC);
+        }
+    }
     Ok(names)
 }

@@ -22,8 +22,8 @@ use super::{
 };
 use crate::events::{
     ConceptProposal, ConceptRequest, Host, Proposal, ProposalRequest, Proposals, Question,
-    StatusChoice, StatusTotal, VALUES_MAX, ValueCounts, classify, propose_concepts, status_column,
-    suggested_class, words,
+    StatusChoice, StatusTotal, VALUES_MAX, ValueCounts, classify, propose_concepts,
+    questions::REFUNDS_TOPIC, status_column, suggested_class, words,
 };
 
 /// If more rows lack an amount, the source omits it on purpose.
@@ -63,6 +63,20 @@ impl PurchaseHints {
     }
 }
 
+/// The tables of the purchase, of which the user may have declared some as refunds.
+fn purchase_request(model: &ImportModel) -> ProposalRequest {
+    let declared = model.questions.iter().filter(|one| {
+        one.key == format!("{}.{REFUNDS_TOPIC}", one.table) && !one.answer.is_empty()
+    });
+    ProposalRequest {
+        tables: model.purchase_tables.clone(),
+        answers: declared
+            .map(|one| (one.key.clone(), one.answer.clone()))
+            .collect(),
+        ..ProposalRequest::default()
+    }
+}
+
 /// The hints for `model.purchase_tables`. They are empty if the samples give no purchase: the
 /// proposal from the loaded rows then reports why.
 ///
@@ -70,10 +84,7 @@ impl PurchaseHints {
 /// Invalid if a status cannot be classified.
 pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Result<PurchaseHints> {
     let host = SampleHost { model, samples };
-    let mut request = ProposalRequest {
-        tables: model.purchase_tables.clone(),
-        ..ProposalRequest::default()
-    };
+    let mut request = purchase_request(model);
     let Some(mut proposal) = host.propose(&request).await else {
         return Ok(PurchaseHints::default());
     };
@@ -116,10 +127,7 @@ pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Res
 /// The concepts that the samples suggest for the new tables, starting with the purchase. The
 /// proposal from the loaded rows decides, because it also knows the catalog.
 pub async fn concept_hints(model: &ImportModel, samples: &[TableSample]) -> Vec<ConceptProposal> {
-    let request = ProposalRequest {
-        tables: model.purchase_tables.clone(),
-        ..ProposalRequest::default()
-    };
+    let request = purchase_request(model);
     let tables = model.new_tables();
     if tables.is_empty() {
         return Vec::new();
