@@ -207,8 +207,10 @@ impl Shop {
         self.server.apply(documents)
     }
 
+    /// Flags can follow the name in `table`.
     pub(super) fn load(&self, table: &str, csv: &str) -> Result<()> {
-        self.server.load(table, "rows.csv", csv).map(drop)
+        let path = self.server.file("rows.csv", csv)?;
+        self.ask(&format!("load {path} --table {table}")).map(drop)
     }
 
     /// The values of a tag as text, by the number of the person.
