@@ -70,25 +70,7 @@ fn optional(text: &str) -> Result<Option<Name>, String> {
 }
 
 fn column_type(text: &str) -> Result<ColumnType, String> {
-    let unknown = || format!("`{text}` is not a column type");
-    Ok(match text {
-        "bool" => ColumnType::Bool,
-        "int" => ColumnType::Int,
-        "float" => ColumnType::Float,
-        "text" => ColumnType::Text,
-        "date" => ColumnType::Date,
-        "timestamp" => ColumnType::Timestamp,
-        other => {
-            let digits = other
-                .strip_prefix("decimal(")
-                .and_then(|rest| rest.strip_suffix(')'));
-            let (precision, scale) = digits.and_then(|d| d.split_once(',')).ok_or_else(unknown)?;
-            ColumnType::Decimal {
-                precision: precision.trim().parse().map_err(|_| unknown())?,
-                scale: scale.trim().parse().map_err(|_| unknown())?,
-            }
-        }
-    })
+    ColumnType::named(text).ok_or_else(|| format!("`{text}` is not a column type"))
 }
 
 #[cfg(test)]

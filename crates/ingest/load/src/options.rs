@@ -8,13 +8,10 @@ use tagma_core::schema::{ColumnType, KeyScope, Name, NextFile, Sensitivity, Tabl
 use tagma_store::BucketOptions;
 
 use super::{Delimiter, Format, LoadError, Normalization, ReadLimits};
-use crate::{
-    read::{
-        database::NULL,
-        source::Source,
-        text::{Dialect, TextRules},
-    },
-    table::column_type,
+use crate::read::{
+    database::NULL,
+    source::Source,
+    text::{Dialect, TextRules},
 };
 
 /// An identifier type and the column that holds it: `--id TYPE[=COLUMN]`.
@@ -121,7 +118,7 @@ impl FromStr for TypedColumn {
     fn from_str(text: &str) -> Result<Self, String> {
         let parts = text.split_once('=').ok_or("expected COLUMN=TYPE")?;
         let column = parse_column(parts.0)?;
-        let column_type = column_type::parse(parts.1.trim()).ok_or_else(|| {
+        let column_type = ColumnType::named(parts.1.trim()).ok_or_else(|| {
             format!(
                 "unknown type `{}`: use bool, int, float, decimal(p,s), text, date or timestamp",
                 parts.1
@@ -471,7 +468,7 @@ mod tests {
     fn types_of_columns_are_read() {
         let typed: TypedColumn = "Amount=decimal(12,2)".parse().expect("fits");
         assert_eq!(typed.column.as_str(), "amount");
-        assert_eq!(column_type::print(typed.column_type), "decimal(12,2)");
+        assert_eq!(typed.column_type.to_string(), "decimal(12,2)");
         for bad in ["", "amount", "amount=money", "=int"] {
             assert!(bad.parse::<TypedColumn>().is_err(), "{bad}");
         }

@@ -28,10 +28,7 @@ use crate::{
         source::{Source, expand, reject_lake_files},
     },
     send::one_file::open_chunks,
-    table::{
-        column_type,
-        row_key::{KeyFinder, hash_rows},
-    },
+    table::row_key::{KeyFinder, hash_rows},
 };
 
 /// Rows, and values of all columns together, in the sample of a file.
@@ -313,7 +310,7 @@ fn column_sample((column, counts): (&ScannedColumn, &ValueCounts)) -> ColumnSamp
     ColumnSample {
         header: column.display_name.clone().unwrap_or_else(|| name.clone()),
         name,
-        r#type: column_type::print(inferred_type(column)),
+        r#type: inferred_type(column).to_string(),
         value_count: counts.values,
         distinct_count: counts.distinct(),
         ..ColumnSample::default()

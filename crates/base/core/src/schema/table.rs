@@ -427,3 +427,26 @@ impl TableSchema {
         found.map(|(_, pattern)| pattern.as_str())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::ColumnType;
+
+    #[test]
+    fn column_types_are_parsed_as_they_are_displayed() {
+        for text in "bool int float decimal(18,2) text date timestamp".split(' ') {
+            let displayed = ColumnType::named(text).map(|one| one.to_string());
+            assert_eq!(displayed.as_deref(), Some(text));
+        }
+        for bad in [
+            "",
+            "string",
+            "decimal",
+            "decimal(39,2)",
+            "decimal(2,3)",
+            "decimal(0,0)",
+        ] {
+            assert_eq!(ColumnType::named(bad), None, "{bad}");
+        }
+    }
+}

@@ -3,7 +3,6 @@
 use tagma_core::schema::ColumnType;
 
 use super::*;
-use crate::table::column_type::print;
 
 fn guess_of(values: &[&str], is_time: bool) -> String {
     let mut looks = ColumnObservations::default();
@@ -14,7 +13,7 @@ fn guess_of(values: &[&str], is_time: bool) -> String {
     values.iter().for_each(|value| looks.see(value, 1, rules));
     looks
         .guess()
-        .map_or("nothing".to_owned(), |guess| print(guess.column_type))
+        .map_or("nothing".to_owned(), |guess| guess.column_type.to_string())
 }
 
 #[test]
@@ -95,7 +94,7 @@ fn files_agree_on_the_wider_type_or_not_at_all() {
     ];
     for (a, b, expected) in cases {
         for joined in [a.with(b), b.with(a)] {
-            let joined = joined.map(|guess| print(guess.column_type));
+            let joined = joined.map(|guess| guess.column_type.to_string());
             assert_eq!(joined.as_deref(), expected, "{a:?} {b:?}");
         }
     }
@@ -144,7 +143,7 @@ fn numbers_with_a_comma_are_numbers_where_that_is_said() {
             },
         };
         values.iter().for_each(|value| looks.see(value, 1, rules));
-        looks.guess().map(|guess| print(guess.column_type))
+        looks.guess().map(|guess| guess.column_type.to_string())
     };
     assert_eq!(
         guess(&["1,5", "-,25", "3"]).as_deref(),

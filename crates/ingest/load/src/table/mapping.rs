@@ -10,7 +10,7 @@ use serde::Serialize;
 use tagma_cells::DateOrder;
 use tagma_core::schema::ColumnType;
 
-use super::{column_type, plan::FilePlan, target::Target};
+use super::{plan::FilePlan, target::Target};
 use crate::{
     Format,
     read::{scan::Scan, text::TextRules},
@@ -76,7 +76,7 @@ pub(crate) fn digest(scan: &Scan, target: &Target, plan: &FilePlan, null_clears:
     let columns = columns.filter(|c| !scan.partition_values.contains_key(&c.name));
     let columns = columns.map(|c| {
         let first = target.first_types.get(c.name.as_str()).cloned();
-        let known_by = first.unwrap_or_else(|| column_type::print(c.rules.column_type));
+        let known_by = first.unwrap_or_else(|| c.rules.column_type.to_string());
         (c.name.as_str(), known_by)
     });
     let json = rules.for_json();
@@ -132,7 +132,7 @@ fn unusual(rules: &TextRules) -> Option<Unusual<'_>> {
 fn zone_of_timestamps(plan: &FilePlan, target: &Target) -> &'static str {
     let timestamp = plan.columns.iter().find(|column| {
         let first = target.first_types.get(column.name.as_str());
-        let first = first.and_then(|text| column_type::parse(text));
+        let first = first.and_then(|text| ColumnType::named(text));
         first.unwrap_or(column.rules.column_type) == ColumnType::Timestamp
     });
     timestamp.map_or("", |column| column.rules.zone.name())

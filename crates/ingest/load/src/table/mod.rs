@@ -2,7 +2,6 @@
 
 pub(super) mod add_columns;
 pub(super) mod card_number;
-pub(super) mod column_type;
 pub(super) mod conventions;
 pub(super) mod convert;
 pub(super) mod declare;

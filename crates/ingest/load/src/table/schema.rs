@@ -14,7 +14,6 @@ use tagma_core::{
 };
 
 use super::{
-    column_type,
     guess::{Example, Guess},
     next_file, plan, sensitivity,
 };
@@ -385,8 +384,8 @@ fn add(
         (Some((a, first)), Some((b, second))) => match a.with(b) {
             Some(wider) => Some((wider, first)),
             None => {
-                let first_type = column_type::print(a.column_type);
-                let second_type = column_type::print(b.column_type);
+                let first_type = a.column_type.to_string();
+                let second_type = b.column_type.to_string();
                 return Err(differ(
                     &column.name,
                     (first_type, first),
@@ -433,7 +432,7 @@ fn require_time(scan: &Scan, column: &ScannedColumn) -> Result<(), LoadError> {
         column.guess.map(|guess| guess.column_type),
     ) {
         (Some(Example { row, value }), _) => format!("`{value}` in row {row}"),
-        (None, Some(ColumnType::Bool)) => column_type::print(ColumnType::Bool),
+        (None, Some(ColumnType::Bool)) => ColumnType::Bool.to_string(),
         (None, Some(_)) => return Ok(()),
         (None, None) => "no values".to_owned(),
     };

@@ -40,7 +40,7 @@ fn inferred(options: &LoadOptions, files: &[&str]) -> Result<TableSchema, LoadEr
 }
 
 fn columns(schema: &TableSchema) -> Vec<String> {
-    let text = |c: &Column| format!("{} {}", c.name, column_type::print(c.column_type));
+    let text = |c: &Column| format!("{} {}", c.name, c.column_type);
     schema.columns.iter().map(text).collect()
 }
 

@@ -3,7 +3,7 @@
 use tagma_cells::{ROUNDED_EXPONENT_MIN, exact_number, without_float_noise};
 use tagma_core::{Diagnostic, Message, message, schema::ColumnType};
 
-use super::{column_type, look::Look};
+use super::look::Look;
 use crate::read::header_words::Meaning;
 
 /// Most digits after the point of a decimal; numbers with more are floats.
@@ -326,7 +326,7 @@ impl Tally {
             return None;
         }
         let beside = match types.as_slice() {
-            [(main, _), _, ..] => format!("besides {} values, it", column_type::print(*main)),
+            [(main, _), _, ..] => format!("besides {main} values, it"),
             _ => "it".to_owned(),
         };
         let why = match is_large {

@@ -6,8 +6,8 @@ use tagma_client::{Connection, Failure};
 use tagma_core::{
     message,
     schema::{
-        CLEAR_COLUMN, Column, DecimalMark, Guests, KeyScope, Name, NextFile, Parent, ParentLink,
-        Sensitivity, TableKind, TableSchema,
+        CLEAR_COLUMN, Column, ColumnType, DecimalMark, Guests, KeyScope, Name, NextFile, Parent,
+        ParentLink, Sensitivity, TableKind, TableSchema,
     },
     time::{self, Zone},
 };
@@ -16,7 +16,7 @@ use tagma_proto::pb::{
     cluster::v1::StatusRequest,
 };
 
-use super::{column_type, related, schema};
+use super::{related, schema};
 use crate::{LoadError, LoadOptions, read::computed_key::RowKeySecret};
 
 /// A table as the catalog lists it. A child lacks the columns that the server fills.
@@ -46,7 +46,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         if !column.pattern.is_empty() {
             patterns.push((name(&column.name)?, column.pattern.clone()));
         }
-        let column_type = column_type::parse(&column.r#type);
+        let column_type = ColumnType::named(&column.r#type);
         columns.push(Column {
             name: name(&column.name)?,
             column_type: column_type
@@ -212,7 +212,7 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
     for typed in &options.types {
         let has = table.column(typed.column.as_str());
         if has.is_none_or(|column| column.column_type != typed.column_type) {
-            let has = has.map_or("missing".to_owned(), |c| column_type::print(c.column_type));
+            let has = has.map_or("missing".to_owned(), |c| c.column_type.to_string());
             return differs(format!("its column `{}` is {has} (--type)", typed.column));
         }
     }

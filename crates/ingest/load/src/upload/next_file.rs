@@ -15,7 +15,7 @@ use tagma_proto::pb::{
 use super::StagedFile;
 use crate::{
     ColumnShape, FileShape, LoadOptions, NamedFile, Session, estimate_effect, matching_tables,
-    plan_named, propose_next_file_for_rows, table::column_type,
+    plan_named, propose_next_file_for_rows,
 };
 
 /// Sets `next_file` and `matching_tables`. Each stays empty if the caller may not read its input.
@@ -45,7 +45,7 @@ fn proposal(preview: &PreviewUploadResponse, target: Option<&LoadOptions>) -> Ne
     let columns = Vec::from_iter(preview.columns.iter().filter_map(|column| {
         Some(ColumnShape {
             name: stored_name(column, target)?,
-            column_type: column_type::parse(&column.r#type)?,
+            column_type: ColumnType::named(&column.r#type)?,
             distinct: column.distinct_count,
             nulls: rows - column.value_count,
         })

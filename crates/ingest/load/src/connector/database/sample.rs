@@ -23,7 +23,6 @@ use crate::{
         header::{ColumnNames, NameRules},
     },
     sample::{ValueCounts, shortened, trim_samples},
-    table::column_type,
 };
 
 /// Rows in a sample. One more is requested, to find out whether the sample is complete.
@@ -212,7 +211,7 @@ impl FirstRows {
                 sample.name = header.name.to_string();
                 if let Some((result, declared)) = result {
                     // Only a number that exceeds every decimal has no declared type.
-                    sample.r#type = column_type::print(declared.unwrap_or(ColumnType::Float));
+                    sample.r#type = declared.unwrap_or(ColumnType::Float).to_string();
                     sample.values = result.values;
                     sample.value_count = result.counts.values;
                     sample.distinct_count = result.counts.distinct();

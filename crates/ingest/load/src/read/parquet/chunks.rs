@@ -20,10 +20,7 @@ use crate::{
         chunk::{self, Chunks, Read, Rejections},
         source::Source,
     },
-    table::{
-        column_type,
-        plan::{FilePlan, PlannedColumn},
-    },
+    table::plan::{FilePlan, PlannedColumn},
 };
 
 /// Reads a Parquet file whose columns are those of the plan.
@@ -180,7 +177,7 @@ fn check_type(field: &Field, planned: &PlannedColumn) -> Result<(), String> {
     }
     Err(format!(
         "has type {data_type} in the file, but {} in the table",
-        column_type::print(rules.column_type)
+        rules.column_type
     ))
 }
 
