@@ -2,6 +2,7 @@
 import type { Locator } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_service_pb";
 import { paths } from "../src/app/paths";
 import { useT as useAppT } from "../src/app/texts";
 import { useCommon } from "../src/i18n";
@@ -90,7 +91,9 @@ test.each(languages)(
     expect(await tab.axe()).toEqual([]);
     await page.getByRole("button", { name: useCommon.in(language)("save"), exact: true }).click();
     await page.waitForURL((url) => url.pathname === paths.audience(name));
-    onTestFinished(async () => void (await api(CatalogService).deleteSegment({ name })));
+    onTestFinished(
+      async () => void (await api(DocumentService).deleteDocument({ kind: "segment", name })),
+    );
     expect(await tab.clicks()).toBeLessThanOrEqual(12);
     const { segments } = await api(CatalogService).listSegments({});
     expect(segments.find((each) => each.name === name)?.expr).toBe(parts.join(" AND "));

@@ -1,7 +1,7 @@
 // The audience page and the people panel: profile, comparison, overlap, members and export.
 import { readFile } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_service_pb";
 import { SegmentService } from "../src/api/gen/tagma/segment/v1/segment_service_pb";
 import { TagService } from "../src/api/gen/tagma/tag/v1/tag_service_pb";
 import { paths, withFragment } from "../src/app/paths";
@@ -299,7 +299,9 @@ test("the panel saves the people behind a number, and survives a reload", async 
   await page.getByLabel(builder("save.name")).fill(name);
   await page.getByRole("button", { name: common("save"), exact: true }).click();
   await page.getByRole("heading", { name, level: 1 }).waitFor();
-  onTestFinished(async () => void (await api(CatalogService).deleteSegment({ name })));
+  onTestFinished(
+    async () => void (await api(DocumentService).deleteDocument({ kind: "segment", name })),
+  );
   expect([await sizeOf(tab), await count(`segment('${name}')`)]).toEqual([shown, shown]);
 });
 

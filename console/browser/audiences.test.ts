@@ -22,7 +22,7 @@ async function save(keys: { segment: string; expr: string; [key: string]: unknow
   await api(CatalogService).apply({ edits: [{ json: JSON.stringify(keys), revision }] });
   onTestFinished(async () => {
     if (await documentOf(keys.segment))
-      await api(CatalogService).deleteSegment({ name: keys.segment });
+      await api(DocumentService).deleteDocument({ kind: "segment", name: keys.segment });
   });
 }
 

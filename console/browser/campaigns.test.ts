@@ -2,6 +2,7 @@
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_service_pb";
 import { CampaignService } from "../src/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { DeliveryService } from "../src/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { TaskService } from "../src/api/gen/tagma/delivery/v1/task_service_pb";
@@ -47,7 +48,7 @@ async function assignTasks(): Promise<string> {
   onTestFinished(async () => {
     if ((await campaigns.getCampaign({ name })).campaign?.state !== "ended")
       await campaigns.controlCampaign({ name, action: "end" });
-    await campaigns.deleteCampaign({ name });
+    await api(DocumentService).deleteDocument({ kind: "campaign", name });
     await api(TagService).delete({ name });
   });
   await expect.poll(async () => (await tasksOf(name, false)).length).toBe(await count(AUDIENCE));
@@ -219,7 +220,9 @@ test("a saved draft gets a start time, a goal's condition and message values", a
       steps,
     }),
   });
-  onTestFinished(async () => void (await campaigns.deleteCampaign({ name })));
+  onTestFinished(
+    async () => void (await api(DocumentService).deleteDocument({ kind: "campaign", name })),
+  );
   const { page } = await open({
     language: "en",
     user: "marketer",

@@ -78,7 +78,7 @@ test.each(languages)(
     if (directory) await page.screenshot({ path: `${directory}/account-${language}.png` });
     await page.getByRole("link", { name: t("welcome") }).click();
     await page.getByText(t("welcome.text")).first().waitFor();
-    await cli("connector", "delete", name);
+    await cli("delete", "connector", name);
   },
 );
 
@@ -124,6 +124,6 @@ test("a webhook's last request gives its table and its mapping", async () => {
     rows: 1,
     document: { webhook: { records: "data", columns: { product_title: "product.title" } } },
   });
-  await cli("connector", "delete", name);
+  await cli("delete", "connector", name);
   await cli("table", "delete", name, "--purge");
 });

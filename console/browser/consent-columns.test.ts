@@ -1,5 +1,6 @@
 // A marketer enforces a consent column from the warning about it; an admin corrects refusals.
 import { expect, onTestFinished, test } from "vitest";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { DeliveryPolicyService } from "@/api/gen/tagma/delivery/v1/delivery_policy_service_pb";
 import { paths, withFragment } from "@/app/paths";
@@ -43,7 +44,7 @@ test.each(languages)("a list keeps an opt-out, which a reason lifts (%s)", async
   const channel = unique("consent");
   await channels.saveChannel({ json: JSON.stringify({ channel, kind: "sandbox" }) });
   onTestFinished(async () => {
-    await channels.deleteChannel({ name: channel });
+    await api(DocumentService).deleteDocument({ kind: "channel", name: channel });
   });
   const refuser = await oneidIn("city = '上海'");
   const other = await oneidIn("city <> '上海'");

@@ -26,7 +26,7 @@ async function save(keys: object, revision = 0n): Promise<void> {
 }
 
 function deleteAfterTest(name: string): void {
-  const remove = () => api(DocumentService).deleteView({ name });
+  const remove = () => api(DocumentService).deleteDocument({ kind: "view", name });
   onTestFinished(async () => void (await remove().catch(() => undefined)));
 }
 
@@ -151,14 +151,14 @@ test("a user pins and arranges tiles while another edits the dashboard", async (
   const download = page.waitForEvent("download");
   await page.getByRole("menuitem", { name: t("export") }).click();
   const file = await (await (await download).createReadStream()).toArray();
-  const { yaml } = await cli<{ yaml: string }>("dashboard", "export", name);
+  const { yaml } = await cli<{ yaml: string }>("get", "dashboard", name);
   expect(Buffer.concat(file).toString()).toBe(yaml);
 
   const pinned = await stored(view);
   await save({ ...pinned.keys, display: { en: "Renamed" } }, pinned.revision);
   await page.reload();
   await page.getByRole("heading", { name: "Renamed" }).waitFor();
-  await api(DocumentService).deleteView({ name: view });
+  await api(DocumentService).deleteDocument({ kind: "view", name: view });
   await page.reload();
   await tileOf(tab, { view }).getByText(t("deleted.view")).waitFor();
 });

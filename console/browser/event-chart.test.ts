@@ -83,7 +83,9 @@ test("an empty range offers the latest data, which can be saved as a view", asyn
   await dialog.getByLabel(common("name")).fill(name);
   await dialog.getByRole("button", { name: common("save"), exact: true }).click();
   await dialog.waitFor({ state: "detached" });
-  onTestFinished(async () => void (await api(DocumentService).deleteView({ name })));
+  onTestFinished(
+    async () => void (await api(DocumentService).deleteDocument({ kind: "view", name })),
+  );
   expect(page.url()).not.toContain("form=");
   await page.reload();
   expect(await total(tab)).toBe(found);

@@ -47,7 +47,9 @@ async function view(events: string[], keys: Record<string, unknown> = {}) {
     ...keys,
   };
   await saveView(document);
-  onTestFinished(async () => void (await api(DocumentService).deleteView({ name })));
+  onTestFinished(
+    async () => void (await api(DocumentService).deleteDocument({ kind: "view", name })),
+  );
   return { name, document, path: withFragment(paths.funnel(), { view: name }) };
 }
 

@@ -1,5 +1,6 @@
 // A campaign holds an unusual wave of entries until a user admits it.
 import { expect, onTestFinished, test } from "vitest";
+import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_service_pb";
 import { CampaignService } from "../src/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { paths } from "../src/app/paths";
 import { useT } from "../src/features/campaigns/texts";
@@ -22,7 +23,7 @@ test.each(languages)("held people enter only when they are admitted (%s)", async
   onTestFinished(async () => {
     if ((await campaign())?.state !== "ended")
       await campaigns.controlCampaign({ name, action: "end" });
-    await campaigns.deleteCampaign({ name });
+    await api(DocumentService).deleteDocument({ kind: "campaign", name });
   });
   const people = BigInt(await count(AUDIENCE));
   await expect.poll(async () => (await campaign())?.heldEntries?.people).toBe(people);

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { CouponService } from "@/api/gen/tagma/delivery/v1/coupon_service_pb";
@@ -39,7 +40,7 @@ function deleteAfterwards(name: string) {
   onTestFinished(async () => {
     const found = (await campaigns.listCampaigns({})).campaigns.find((one) => one.name === name);
     if (found?.state === "running") await campaigns.controlCampaign({ name, action: "end" });
-    if (found) await campaigns.deleteCampaign({ name });
+    if (found) await api(DocumentService).deleteDocument({ kind: "campaign", name });
   });
 }
 
@@ -80,7 +81,7 @@ async function prepareShop(name: string) {
   onTestFinished(async () => {
     // The sends of an ended campaign end in the background.
     await vi.waitFor(() => api(CouponService).deleteCouponPool({ pool: name }), 15_000);
-    await api(ChannelService).deleteChannel({ name });
+    await api(DocumentService).deleteDocument({ kind: "channel", name });
     await cli("table", "delete", name, "--purge");
     await rm(directory, { recursive: true });
   });

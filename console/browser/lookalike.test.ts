@@ -34,7 +34,7 @@ test.each(languages)("a marketer saves a lookalike that refreshes daily (%s)", a
   await page.getByText(t("left.defines_source")).waitFor();
   const name = await save(tab, language, true);
   onTestFinished(async () => {
-    await cli("segment", "delete", name);
+    await cli("delete", "segment", name);
     await cli("tag", "delete", `${name}_score`);
   });
   expect(await count(`segment('${name}') AND NOT (${SOURCE})`)).toBe(123);

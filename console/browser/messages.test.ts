@@ -1,6 +1,7 @@
 // The server's errors and stored explanations are Chinese in the Chinese console.
 import { expect, onTestFinished, test } from "vitest";
 import { AccessService } from "@/api/gen/tagma/access/v1/access_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { PolicyService } from "@/api/gen/tagma/catalog/v1/policy_service_pb";
 import { ClusterService } from "@/api/gen/tagma/cluster/v1/cluster_service_pb";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
@@ -64,9 +65,9 @@ test.each(languages)(
     const id = (await deliveries.createDelivery({ json })).delivery?.id ?? "";
     onTestFinished(async () => {
       await deliveries.controlDelivery({ id, action: "cancel" });
-      await channels.deleteChannel({ name });
+      await api(DocumentService).deleteDocument({ kind: "channel", name });
     });
-    expect(await chinese(channels.deleteChannel({ name }))).toBe(
+    expect(await chinese(api(DocumentService).deleteDocument({ kind: "channel", name }))).toBe(
       `触达 ${id} 正在使用渠道“${name}”，请先取消它`,
     );
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { ProfileService } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { useT } from "@/features/person/texts";
@@ -205,7 +206,7 @@ test.each(languages)("a template is created, used, edited and deleted (%s)", asy
   const saved = async () =>
     (await api(ProfileService).listTemplates({})).templates.find((one) => one.name === name);
   onTestFinished(async () => {
-    if (await saved()) await api(ProfileService).deleteTemplate({ name });
+    if (await saved()) await api(DocumentService).deleteDocument({ kind: "template", name });
   });
   const tab = await open({ language, user: "engineer", path: "/people#tab=templates" });
   const { page } = tab;

@@ -1,6 +1,7 @@
 // Refusals of personalization and sharing, on a person's page and on the privacy page.
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { PurposeService } from "@/api/gen/tagma/privacy/v1/purpose_service_pb";
 import { withFragment } from "@/app/fragment";
 import { paths } from "@/app/paths";
@@ -43,7 +44,7 @@ test("an admin selects the audience that refuses sharing", async () => {
   await api(CatalogService).apply({ files: [{ name: "objectors.yaml", text }] });
   onTestFinished(async () => {
     await purposes.setPurposeSegment({ purpose: "sharing" });
-    await api(CatalogService).deleteSegment({ name });
+    await api(DocumentService).deleteDocument({ kind: "segment", name });
   });
   const path = withFragment(paths.privacy(), { tab: "purposes" });
   const tab = await open({ language: "en", user: "admin", path });

@@ -84,7 +84,9 @@ test("an edited view keeps a condition that fits no form", async () => {
   };
   const json = JSON.stringify({ view: name, retention, audience: AUDIENCE });
   await api(CatalogService).apply({ edits: [{ json }] });
-  onTestFinished(async () => void (await api(DocumentService).deleteView({ name })));
+  onTestFinished(
+    async () => void (await api(DocumentService).deleteDocument({ kind: "view", name })),
+  );
 
   const tab = await open({
     language: "en",

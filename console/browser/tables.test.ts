@@ -92,7 +92,7 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   await act("会员", t("delete"));
   await dialog.getByRole("link", { name: "gold" }).waitFor();
   expect(await dialog.getByRole("button", { name: common("delete") }).isDisabled()).toBe(true);
-  await cliOf(server, "segment", "delete", "gold");
+  await cliOf(server, "delete", "segment", "gold");
   await page.reload();
   await act("会员", t("delete"));
   await dialog.getByText(t("dependents.tags", { count: 6 })).waitFor();

@@ -156,7 +156,7 @@ fn rename_and_delete(server: &Server, tag: &str) -> Result<()> {
     ];
     client.fails_with(&delete, "used by segment big")?;
     client.ask(&["tag", "show", "last_amount"])?;
-    client.ask(&["segment", "delete", "big"])?;
+    client.ask(&["delete", "segment", "big"])?;
     assert_eq!(client.ask(&delete)?["people_removed"], 2);
     client.refused(&["tag", "show", "last_amount"])?;
     Ok(())

@@ -331,11 +331,11 @@ fn a_purchase_is_confirmed_linked_classified_adopted_and_deleted() -> Result<()>
         "metric.yaml",
         "{metric: units, of: purchase, sum: 数量}",
     )?;
-    assert!(run(&server, "metric list")?.to_string().contains("units"));
-    run(&server, "metric delete units")?;
-    assert!(rejected(&server, "event delete purchase")?.contains("spent"));
+    assert!(run(&server, "get metric")?.to_string().contains("units"));
+    run(&server, "delete metric units")?;
+    assert!(rejected(&server, "delete event purchase")?.contains("spent"));
     run(&server, "tag delete spent")?;
-    run(&server, "event delete purchase")?;
-    assert_eq!(run(&server, "metric list")?["metrics"], json!([]));
+    run(&server, "delete event purchase")?;
+    assert_eq!(run(&server, "get metric")?["metrics"], json!([]));
     Ok(())
 }

@@ -81,7 +81,7 @@ fn names_are_checked_and_used_lists_stay() -> Result<()> {
     server.apply("segment: customers\nexpr: NOT list('staff')\n")?;
     ensure!(client.count("segment('customers')")? == PEOPLE - 2);
     client.fails_with(&["list", "delete", "staff"], "customers")?;
-    client.ask(&["segment", "delete", "customers"])?;
+    client.ask(&["delete", "segment", "customers"])?;
     client.ask(&["list", "delete", "staff"])?;
     ensure!(client.ask(&["list", "list"])?["lists"] == serde_json::json!([]));
     rules(&server, client)

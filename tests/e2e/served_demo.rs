@@ -77,7 +77,7 @@ fn install_with_obstacles(server: &mut Server) -> Result<()> {
     let at_opening = figures(server)?;
     assert!(at_opening.iter().all(|count| *count > 0), "{at_opening:?}");
     check_first_customer(server)?;
-    let delete = ["segment", "delete", "platform_to_wecom", "--yes"];
+    let delete = ["delete", "segment", "platform_to_wecom", "--yes"];
     server.client().ask(&delete)?;
 
     wait_for(server, "training the demo's predicted tags", 1)?;

@@ -73,7 +73,7 @@ fn a_wrong_first_load_is_replaced_after_its_table_is_deleted() -> Result<()> {
     assert!(in_use.contains("tag spent"), "{in_use}");
     assert!(in_use.contains("segment buyers"), "{in_use}");
     run(&server, "tag delete spent")?;
-    run(&server, "segment delete buyers")?;
+    run(&server, "delete segment buyers")?;
 
     let deleted = run(&server, "table delete orders --purge")?;
     let figures = ["rows", "people_removed", "people_split"].map(|name| deleted[name].as_u64());

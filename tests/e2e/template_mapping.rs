@@ -84,7 +84,7 @@ fn members_and_receipts_give_each_template_layers_audiences_and_a_dashboard() ->
         assert_eq!(client.count("favorite_product = '水光针'")?, 7);
         assert_eq!(client.count("next_offer = '水光针'")?, 10);
         assert_eq!(names(&answer, "template", "new"), ["member_overview"]);
-        let dashboards = client.ask(&["dashboard", "list"])?;
+        let dashboards = client.ask(&["get", "dashboard"])?;
         assert_eq!(dashboards["dashboards"][0]["name"], "business_dashboard");
         let campaigns = names(&answer, "campaign", "new");
         assert_eq!(campaigns.len(), LAYERS.len());

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     LogIndex, Message,
     business_event::{EventSource, Refunds, StatusClass, UNCLASSIFIED},
-    catalog::{DefinitionKind, DefinitionRef, ProducerId},
+    catalog::ProducerId,
     document::ToDocument,
     schema::Name,
     segment::{Scalar, print_scalar},
@@ -28,11 +28,11 @@ use tonic::{Request, Response, Status, service::Routes};
 
 use super::{
     catalog::parse_name,
-    convert::{invalid, non_empty, read_request, request_id, status},
+    convert::{invalid, non_empty, read_request, status},
     rpc_table::{Handlers, rpc_table},
 };
 use crate::service::{
-    CatalogService, Context,
+    Context,
     business_events::{
         self, Conversion, DescribedEvent, DescribedMetric, EventChoice, EventEdits, EventPreview,
         PreviewedConcept,
@@ -49,8 +49,6 @@ rpc_table! { BusinessEventService for Context;
     local preview_business_event(pb::PreviewBusinessEventRequest) => preview_business_event;
     local propose_conversions(pb::ProposeConversionsRequest) => propose_conversions;
     custom review_load(pb::ReviewLoadRequest) => review_load;
-    leader delete_business_event(pb::DeleteBusinessEventRequest) => delete_business_event;
-    leader delete_metric(pb::DeleteMetricRequest) => delete_metric;
 }
 
 async fn list_business_events(
@@ -155,36 +153,6 @@ async fn review_load_here(
         proposed_role: review.role.map_or("", TableRole::name).to_owned(),
         proposed_concepts: review.concepts.into_iter().map(String::from).collect(),
     })
-}
-
-async fn delete_business_event(
-    context: &Context,
-    request: pb::DeleteBusinessEventRequest,
-) -> Result<pb::DeleteBusinessEventResponse, Status> {
-    let kind = DefinitionKind::BusinessEvent;
-    let log_index = delete(context, kind, &request.name, request.request_id).await?;
-    Ok(pb::DeleteBusinessEventResponse { log_index })
-}
-
-async fn delete_metric(
-    context: &Context,
-    request: pb::DeleteMetricRequest,
-) -> Result<pb::DeleteMetricResponse, Status> {
-    let kind = DefinitionKind::Metric;
-    let log_index = delete(context, kind, &request.name, request.request_id).await?;
-    Ok(pb::DeleteMetricResponse { log_index })
-}
-
-async fn delete(
-    context: &Context,
-    kind: DefinitionKind,
-    name: &str,
-    id: String,
-) -> Result<u64, Status> {
-    let definition = DefinitionRef::new(kind, &parse_name(name)?);
-    let service = CatalogService::new(context.clone());
-    let deleted = service.delete_event_or_metric(definition, request_id(id));
-    Ok(deleted.await.map_err(status)?.0)
 }
 
 fn edits(choices: Vec<pb::StatusChoice>, confirm: bool) -> Result<EventEdits, Status> {

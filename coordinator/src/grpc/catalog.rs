@@ -12,14 +12,14 @@ use tagma_proto::{
     convert::segment::expr_to_wire,
     pb::catalog::v1::{
         AddColumnsRequest, AddColumnsResponse, AffectedDelivery, ApplyRequest, ApplyResponse,
-        Change, Column, CountRowsRequest, CountRowsResponse, DeleteSegmentRequest,
-        DeleteSegmentResponse, DeleteTableRequest, DeleteTableResponse, DescribeTableRequest,
-        DescribeTableResponse, DocumentEdit, EventDisplay, IdentifierColumn, IdentifierType,
-        KeyChange, ListIdentifierTypesRequest, ListIdentifierTypesResponse, ListSegmentsRequest,
-        ListSegmentsResponse, ListTablesRequest, ListTablesResponse, MergedPerson, MetricEffect,
-        PeopleEffect, PlanRequest, PlanResponse, PlannedChange, Reader, Segment, SegmentDocument,
-        SegmentEffect, SourceFile, SplitPerson, Table, TableParent, TableReplacement,
-        WidenColumnRequest, WidenColumnResponse, catalog_service_server::CatalogService,
+        Change, Column, CountRowsRequest, CountRowsResponse, DeleteTableRequest,
+        DeleteTableResponse, DescribeTableRequest, DescribeTableResponse, DocumentEdit,
+        EventDisplay, IdentifierColumn, IdentifierType, KeyChange, ListIdentifierTypesRequest,
+        ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
+        ListTablesResponse, MergedPerson, MetricEffect, PeopleEffect, PlanRequest, PlanResponse,
+        PlannedChange, Reader, Segment, SegmentDocument, SegmentEffect, SourceFile, SplitPerson,
+        Table, TableParent, TableReplacement, WidenColumnRequest, WidenColumnResponse,
+        catalog_service_server::CatalogService,
     },
     pb::insight::v1::ValueTgi,
 };
@@ -52,7 +52,6 @@ rpc_table! { CatalogService for service::CatalogService;
     leader delete_table(DeleteTableRequest) => delete_table;
     local list_identifier_types(ListIdentifierTypesRequest) => list_identifier_types;
     local list_segments(ListSegmentsRequest) => list_segments;
-    leader delete_segment(DeleteSegmentRequest) => delete_segment;
 }
 
 async fn apply(
@@ -123,18 +122,6 @@ async fn delete_table(
     let id = request_id(request.request_id);
     let deleted = service.delete_table(&name, tags, id, started, request.purge);
     Ok(deletion_to_wire(&deleted.await.map_err(status)?))
-}
-
-async fn delete_segment(
-    service: &service::CatalogService,
-    request: DeleteSegmentRequest,
-) -> Result<DeleteSegmentResponse, Status> {
-    let id = request_id(request.request_id);
-    let index = service
-        .delete_segment(&request.name, id)
-        .await
-        .map_err(status)?;
-    Ok(DeleteSegmentResponse { log_index: index.0 })
 }
 
 async fn plan(

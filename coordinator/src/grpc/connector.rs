@@ -37,7 +37,6 @@ rpc_table! { ConnectorService for Context;
     quorum list_connector_requests(pb::ListConnectorRequestsRequest) => list_connector_requests;
     quorum propose_connector_mapping(pb::ProposeConnectorMappingRequest) => propose_mapping;
     quorum control_connector(pb::ControlConnectorRequest) => control_connector;
-    quorum delete_connector(pb::DeleteConnectorRequest) => delete_connector;
 }
 
 async fn list_connectors(
@@ -118,14 +117,6 @@ async fn control_connector(
         connector::control(context, name, action, request.allow_deletions).await?;
     }
     Ok(pb::ControlConnectorResponse {})
-}
-
-async fn delete_connector(
-    context: &Context,
-    request: pb::DeleteConnectorRequest,
-) -> Result<pb::DeleteConnectorResponse> {
-    let index = connector::delete(context, &request.name).await?;
-    Ok(pb::DeleteConnectorResponse { log_index: index.0 })
 }
 
 fn message(context: &Context, stored: StoredConnector) -> pb::Connector {

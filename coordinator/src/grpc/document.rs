@@ -10,15 +10,15 @@ use tagma_proto::{
     MESSAGE_BYTES_MAX,
     pb::{
         catalog::v1::{
-            DeleteViewRequest, DeleteViewResponse, Document, DocumentRef, GetDocumentsRequest,
-            GetDocumentsResponse, PersonValue, PreviewTagRequest, PreviewTagResponse, RfmMeasure,
-            RfmPreview, RuleMatches, RulesPreview,
+            DeleteDocumentRequest, DeleteDocumentResponse, Document, DocumentRef,
+            GetDocumentsRequest, GetDocumentsResponse, PersonValue, PreviewTagRequest,
+            PreviewTagResponse, RfmMeasure, RfmPreview, RuleMatches, RulesPreview,
             document_service_server::{DocumentService, DocumentServiceServer},
         },
         insight::v1::GroupCounts,
     },
 };
-use tonic::{Status, service::Routes};
+use tonic::{Request, Response, Status, service::Routes};
 
 use super::{
     catalog::{SAMPLE_MAX, parse_name},
@@ -28,7 +28,7 @@ use super::{
 };
 use crate::service::{
     CatalogService, Context,
-    documents::{DocumentQuery, StoredDocument},
+    documents::{DocumentDeletion, DocumentQuery, StoredDocument},
     tag_preview::{Counts, RfmSummary, RuleSummary, TagPreview},
 };
 
@@ -39,21 +39,38 @@ pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
 }
 
-async fn delete_view(
-    service: &CatalogService,
-    request: DeleteViewRequest,
-) -> Result<DeleteViewResponse, Status> {
-    let name = parse_name(&request.name)?;
-    let deleted = service.delete_view(&name, request_id(request.request_id));
-    Ok(DeleteViewResponse {
-        log_index: deleted.await.map_err(status)?.0,
-    })
-}
-
 rpc_table! { DocumentService for CatalogService;
     local get_documents(GetDocumentsRequest) => get_documents;
     local preview_tag(PreviewTagRequest) => preview_tag;
-    leader delete_view(DeleteViewRequest) => delete_view;
+    custom delete_document(DeleteDocumentRequest) => authorize_and_delete;
+}
+
+/// Checks the kind's permission before the audit log records that a change has started, as the
+/// guard does for a permission that does not depend on the request.
+async fn authorize_and_delete(
+    handlers: &Handlers<CatalogService>,
+    request: Request<DeleteDocumentRequest>,
+) -> Result<Response<DeleteDocumentResponse>, Status> {
+    let service = &handlers.service.of(&request)?;
+    let kind = &request.get_ref().kind;
+    service.authorize_deletion(kind).map_err(status)?;
+    let here = |request| delete_document(service, request);
+    handlers.forwarder.led(request, here).await
+}
+
+async fn delete_document(
+    service: &CatalogService,
+    request: DeleteDocumentRequest,
+) -> Result<DeleteDocumentResponse, Status> {
+    let deletion = DocumentDeletion {
+        kind: request.kind,
+        name: request.name,
+        revision: request.revision,
+        keeps_files: request.keep_files,
+        request: request_id(request.request_id),
+    };
+    let index = service.delete_document(&deletion).await.map_err(status)?;
+    Ok(DeleteDocumentResponse { log_index: index.0 })
 }
 
 async fn get_documents(

@@ -6,16 +6,14 @@ use tagma_core::{
     schema::{Name, TemplateDefinition},
 };
 use tagma_proto::pb::profile::v1::{
-    self as pb, DeleteTemplateRequest, DeleteTemplateResponse, ListTemplatesRequest,
-    ListTemplatesResponse, ProfileRequest, ProfileResponse, profile_service_server::ProfileService,
+    self as pb, ListTemplatesRequest, ListTemplatesResponse, ProfileRequest, ProfileResponse,
+    profile_service_server::ProfileService,
 };
 use tagma_proto::pb::segment::v1::SegmentProblem;
 use tonic::Status;
 
 use super::{
-    convert::{
-        invalid, non_empty, read_request, request_id, status, warning_details, warning_texts,
-    },
+    convert::{invalid, non_empty, read_request, status, warning_details, warning_texts},
     identity::{identifier, merge},
     rpc_table::rpc_table,
 };
@@ -36,19 +34,6 @@ rpc_table! { ProfileService for Context;
     local search_people(pb::SearchPeopleRequest) => search_people;
     local get_names(pb::GetNamesRequest) => get_names;
     local list_templates(ListTemplatesRequest) => list_templates;
-    leader delete_template(DeleteTemplateRequest) => delete_template;
-}
-
-async fn delete_template(
-    context: &Context,
-    request: DeleteTemplateRequest,
-) -> Result<DeleteTemplateResponse, Status> {
-    let id = request_id(request.request_id);
-    let catalog = CatalogService::new(context.clone());
-    let deleted = catalog.delete_template(&request.name, id).await;
-    Ok(DeleteTemplateResponse {
-        log_index: deleted.map_err(status)?.0,
-    })
 }
 
 async fn profile(context: &Context, request: ProfileRequest) -> Result<ProfileResponse, Status> {

@@ -25,7 +25,6 @@ pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
 rpc_table! { ScheduledExportService for Context;
     quorum list_scheduled_exports(pb::ListScheduledExportsRequest) => list_exports;
     quorum control_scheduled_export(pb::ControlScheduledExportRequest) => control_export;
-    quorum delete_scheduled_export(pb::DeleteScheduledExportRequest) => delete_export;
 }
 
 async fn list_exports(
@@ -47,14 +46,6 @@ async fn control_export(
 ) -> Result<pb::ControlScheduledExportResponse> {
     let request = snapshots::control(context, &request.name, &request.action).await?;
     Ok(pb::ControlScheduledExportResponse { request })
-}
-
-async fn delete_export(
-    context: &Context,
-    request: pb::DeleteScheduledExportRequest,
-) -> Result<pb::DeleteScheduledExportResponse> {
-    let index = snapshots::delete(context, &request.name, request.keep_files).await?;
-    Ok(pb::DeleteScheduledExportResponse { log_index: index.0 })
 }
 
 fn message(

@@ -32,7 +32,6 @@ rpc_table! { SlotService for Context;
     leader record_slot_events(pb::RecordSlotEventsRequest) => record;
     local list_slots(pb::ListSlotsRequest) => list;
     leader save_slot(pb::SaveSlotRequest) => save;
-    leader delete_slot(pb::DeleteSlotRequest) => delete;
     local preview_slot(pb::PreviewSlotRequest) => preview;
     local explain_slots(pb::ExplainSlotsRequest) => explain;
     local get_slot_report(pb::GetSlotReportRequest) => report;
@@ -92,14 +91,6 @@ async fn save(context: &Context, request: pb::SaveSlotRequest) -> Result<pb::Sav
     let saved = slots::save(context, &request.json, request.revision).await?;
     let slot = Some(slot_to_wire(&saved));
     Ok(pb::SaveSlotResponse { slot })
-}
-
-async fn delete(
-    context: &Context,
-    request: pb::DeleteSlotRequest,
-) -> Result<pb::DeleteSlotResponse> {
-    let index = slots::delete(context, &request.name).await?;
-    Ok(pb::DeleteSlotResponse { log_index: index.0 })
 }
 
 async fn preview(

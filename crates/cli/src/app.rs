@@ -15,12 +15,11 @@ use crate::{
         bench::{self, BenchVerb},
         cluster::{self, ClusterVerb},
         connector::{self, ConnectorVerb},
-        dashboard::{self, DashboardVerb},
         dead_letter::{self, DeadLetterVerb},
         delivery::{self, DeliveryCommand},
         demo::{self, DemoArgs},
-        document::{apply, change, plan, policy, validate},
-        event::{self, EventVerb, metric::MetricVerb},
+        document::{apply, change, delete, get, plan, policy, validate},
+        event::{self, EventVerb},
         export::{self, ExportVerb},
         identity::{self, IdentityVerb},
         import::{self, ImportArgs},
@@ -39,7 +38,6 @@ use crate::{
         stream::{self, StreamVerb},
         table::{self, TableVerb},
         tag::{self, TagVerb},
-        template::{self, TemplateVerb},
         trash,
     },
     config, confirmation,
@@ -115,14 +113,14 @@ enum Command {
     Validate(validate::ValidateArgs),
     Plan(plan::PlanArgs),
     Apply(apply::ApplyArgs),
+    Get(get::GetArgs),
+    Delete(delete::DeleteArgs),
     #[command(subcommand)]
     Change(change::ChangeVerb),
     #[command(subcommand)]
     Policy(policy::PolicyVerb),
     #[command(subcommand)]
     Event(EventVerb),
-    #[command(subcommand)]
-    Metric(MetricVerb),
     #[command(subcommand)]
     Tag(TagVerb),
     Lineage(crate::commands::lineage::LineageArgs),
@@ -137,16 +135,12 @@ enum Command {
     People(search::SearchArgs),
     Profile(profile::ProfileArgs),
     Lookup(lookup::LookupArgs),
-    #[command(subcommand)]
-    Template(TemplateVerb),
     Sql(sql::SqlArgs),
     #[command(subcommand, alias = "scheduled-export")]
     Export(ExportVerb),
     Mcp(mcp::McpArgs),
     #[command(flatten)]
     Insight(InsightVerb),
-    #[command(subcommand)]
-    Dashboard(DashboardVerb),
     #[command(flatten)]
     Delivery(DeliveryCommand),
     #[command(subcommand)]
@@ -333,7 +327,7 @@ fn last_words(command: &Command) -> String {
             "interrupted: a started erasure or purge continues in the cluster; see `tagma privacy \
              list`"
         }
-        Command::Export(ExportVerb::Run(_) | ExportVerb::Delete(_)) => {
+        Command::Export(ExportVerb::Run(_)) => {
             "interrupted: the work continues in the cluster; see `tagma export list`"
         }
         Command::Tag(TagVerb::Run(_)) => {
@@ -409,10 +403,11 @@ async fn execute(
         Command::Export(verb) => export::run(verb, &line, console).await,
         Command::Plan(args) => plan::run(args, &line, console).await,
         Command::Apply(args) => apply::run(args, &line, console).await,
+        Command::Get(args) => get::run(args, &line, console).await,
+        Command::Delete(args) => delete::run(args, &line, console).await,
         Command::Change(verb) => change::run(verb, &line, console).await,
         Command::Policy(verb) => policy::run(verb, &line, console).await,
         Command::Event(verb) => event::run(verb, &line, console).await,
-        Command::Metric(verb) => event::metric::run(verb, &line, console).await,
         Command::Lineage(args) => crate::commands::lineage::run(args, &line, console).await,
         Command::Tag(verb) => match verb {
             TagVerb::List(args) => tag::list::run(args, &line, console).await,
@@ -436,9 +431,7 @@ async fn execute(
         Command::People(args) => search::run(args, &line, console).await,
         Command::Profile(args) => profile::run(args, &line, console).await,
         Command::Lookup(args) => lookup::run(args, &line, console).await,
-        Command::Template(verb) => template::run(verb, &line, console).await,
         Command::Insight(verb) => insight::run(verb, &line, console).await,
-        Command::Dashboard(verb) => dashboard::run(verb, &line, console).await,
         Command::Delivery(command) => delivery::run(command, &line, console).await,
         Command::Identity(verb) => identity::run(verb, &line, console).await,
         Command::Privacy(verb) => privacy::run(verb, &line, console).await,
@@ -495,7 +488,6 @@ async fn of_segment(
         SegmentVerb::Show(args) => segment::show::run(args, line, console).await,
         SegmentVerb::Save(args) => segment::save::run(args, line, console).await,
         SegmentVerb::Of(args) => segment::of::run(args, line, console).await,
-        SegmentVerb::Delete(args) => segment::delete::run(args, line, console).await,
         SegmentVerb::Freeze(args) => segment::freeze::run(args, line, console).await,
         SegmentVerb::Diff(args) => segment::diff::run(args, line, console).await,
         SegmentVerb::Watch(args) => segment::watch::run(args, line, console).await,

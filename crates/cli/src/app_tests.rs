@@ -35,7 +35,7 @@ fn irreversible_commands_need_a_confirmation_or_yes() {
     };
     for line in [
         "table delete a",
-        "scheduled-export delete a",
+        "delete export a",
         "load undo 1",
         "campaign end a",
         "identity re-resolve",

@@ -10,7 +10,7 @@ const GROUPS: [(&str, &str); 9] = [
     ),
     (
         "Definition",
-        "validate plan apply change policy event metric tag lineage template",
+        "validate plan apply get delete change policy event tag lineage",
     ),
     (
         "Audience",
@@ -19,7 +19,7 @@ const GROUPS: [(&str, &str); 9] = [
     (
         "Analysis",
         "sql distribution tgi compare events funnel retention affinity paths transitions trend \
-         partner dashboard mcp",
+         partner mcp",
     ),
     (
         "Messaging",

@@ -40,14 +40,14 @@ fn hidden_definitions_stay_hidden(store: &Store, engineer: &Session) -> Result<(
         &["tag", "delete", "illness_by_tag"][..],
         &["tag", "rollback", "illness", "--version", "1"],
         &["tag", "run", "illness"],
-        &["segment", "delete", "illness_by_rows"],
+        &["delete", "segment", "illness_by_rows"],
         &["list", "delete", "illness_frozen"],
-        &["template", "delete", "illness_card"],
+        &["delete", "template", "illness_card"],
     ] {
         engineer.fails("not_found", command)?;
     }
     let marketer = store.session(&["--role", "marketer"])?;
-    let used = marketer.fails("conflict", &["segment", "delete", "spenders"])?;
+    let used = marketer.fails("conflict", &["delete", "segment", "spenders"])?;
     assert!(!used.contains("wealth"), "{used}");
     Ok(())
 }
@@ -76,7 +76,7 @@ fn scopes_are_protected(store: &Store, engineer: &Session) -> Result<()> {
     let widen = ["segment", "save", "north", "store <> 'south'"];
     scoped.fails(DENIED, &widen)?;
     engineer.fails(DENIED, &widen)?;
-    engineer.fails(DENIED, &["segment", "delete", "north"])?;
+    engineer.fails(DENIED, &["delete", "segment", "north"])?;
     engineer.fails(DENIED, &["tag", "rollback", "store", "--version", "1"])?;
     let file = store.file(
         "change.yaml",

@@ -59,7 +59,7 @@ async fn revision(editor: &Editor) -> Result<u64> {
 /// Exported YAML applies without a change, also for a caller who may not see its campaign.
 fn check_files(store: &Store) -> Result<()> {
     store.apply(FILE)?;
-    let exported = store.admin.ask(&["dashboard", "export", "applied"])?;
+    let exported = store.admin.ask(&["get", "dashboard", "applied"])?;
     let yaml = exported["yaml"].as_str().context("no YAML")?;
     assert!(yaml.starts_with("view: revenue\n"), "{yaml}");
     let file = store.file("exported.yaml", yaml)?;
@@ -68,13 +68,13 @@ fn check_files(store: &Store) -> Result<()> {
         let applied = session.ask(&["apply", "-f", &file])?.to_string();
         assert_eq!(applied.matches("\"unchanged\"").count(), 2, "{applied}");
     }
-    let listed = &engineer.ask(&["dashboard", "list"])?["dashboards"][0];
+    let listed = &engineer.ask(&["get", "dashboard"])?["dashboards"][0];
     let expected = json!([{"view": "revenue", "width": 12, "height": 2}]);
     assert_eq!(listed["tiles"], expected);
     assert_eq!(listed["hidden_tiles"], 1);
-    store.admin.ask(&["dashboard", "delete", "applied"])?;
+    store.admin.ask(&["delete", "dashboard", "applied"])?;
     for name in ["applied", "revenue"] {
-        let command = ["dashboard", "export", name];
+        let command = ["get", "dashboard", name];
         store.admin.fails("not_found", &command)?;
     }
     Ok(())

@@ -99,9 +99,8 @@ fn only_changes_need_a_permission(store: &Store, marketer: &Session) -> Result<(
     submit(store, marketer, "apply", &[&campaign], None)?;
     let scoped = store.session(&["--role", "marketer", "--scope", "store = 'north'"])?;
     submit(store, &scoped, "apply", &[CAMPAIGN], Some(DENIED))?;
-    for verb in ["start", "delete"] {
-        scoped.fails(DENIED, &["campaign", verb, "later"])?;
-    }
+    scoped.fails(DENIED, &["campaign", "start", "later"])?;
+    scoped.fails(DENIED, &["delete", "campaign", "later"])?;
     let address = |session: &Session| {
         let listed = session.run(&["channel", "list"])?.text;
         anyhow::Ok(listed.contains("members.mobile"))
@@ -128,8 +127,8 @@ fn inputs_of_an_active_campaign_stay(store: &Store) -> Result<()> {
     admin.ask(&["campaign", "start", "later"])?;
     for deletion in [
         ["tag", "delete", "pastime"],
-        ["segment", "delete", "fans"],
-        ["channel", "delete", "slow"],
+        ["delete", "segment", "fans"],
+        ["delete", "channel", "slow"],
     ] {
         let text = admin.fails("conflict", &deletion)?;
         assert!(text.contains("later"), "{text}");
@@ -146,7 +145,7 @@ fn inputs_of_an_active_campaign_stay(store: &Store) -> Result<()> {
     assert!(text.contains("later"), "{text}");
     an_edit_needs_the_editors_own_clearance(store)?;
     admin.ask(&["campaign", "end", "later"])?;
-    admin.ask(&["segment", "delete", "fans"]).map(drop)
+    admin.ask(&["delete", "segment", "fans"]).map(drop)
 }
 
 /// The campaign runs with the rights of the administrator who started it.

@@ -155,7 +155,7 @@ async fn editors_see_and_change_only_what_they_may() -> Result<()> {
     editor(&store.admin)?.preview(&phones, 10).await?;
     for (category, action) in [
         ("reveal", "DocumentService/PreviewTag"),
-        ("change", "DocumentService/DeleteView"),
+        ("change", "DocumentService/DeleteDocument"),
         ("change", "added tag big"),
     ] {
         let records = store

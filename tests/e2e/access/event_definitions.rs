@@ -74,19 +74,19 @@ fn check_deletions(store: &Store) -> Result<()> {
     let admin = &store.admin;
     for (command, reader) in [
         (&["table", "delete", "lines"][..], "business_event purchase"),
-        (&["event", "delete", "purchase"], "metric north"),
-        (&["metric", "delete", "north"], "segment large"),
+        (&["delete", "event", "purchase"], "metric north"),
+        (&["delete", "metric", "north"], "segment large"),
     ] {
         let error = admin.fails("conflict", command)?;
         assert!(error.contains(reader), "{error}");
     }
     store.apply("{business_event: visit, sources: [{table: lines}]}")?;
     store.apply("{view: visitors, sql: SELECT count(*) FROM visit_occurrences}")?;
-    let error = admin.fails("conflict", &["event", "delete", "visit"])?;
+    let error = admin.fails("conflict", &["delete", "event", "visit"])?;
     assert!(error.contains("view visitors"), "{error}");
     store.apply("{view: visitors, sql: SELECT count(*) FROM lines}")?;
-    admin.ask(&["event", "delete", "visit"])?;
-    admin.fails("not_found", &["event", "delete", "visit"])?;
+    admin.ask(&["delete", "event", "visit"])?;
+    admin.fails("not_found", &["delete", "event", "visit"])?;
     Ok(())
 }
 

@@ -6,6 +6,7 @@ mod contacts;
 mod copied_columns;
 mod customer_view;
 mod dashboards;
+mod deletion;
 mod deliveries;
 mod documents;
 mod erasure;

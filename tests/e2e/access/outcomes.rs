@@ -183,7 +183,7 @@ fn labels_outlive_their_definitions(shop: &mut Shop, analyst: &Session) -> Resul
     let admin = shop.store.admin.clone();
     for campaign in ["mk1_campaign", "mk3_campaign"] {
         admin.ask(&["campaign", "end", campaign])?;
-        admin.ask(&["campaign", "delete", campaign])?;
+        admin.ask(&["delete", "campaign", campaign])?;
     }
     shop.store.server.relaunch(None)?;
     tagma_tests::harness::wait_until("the server answers", || {

@@ -127,7 +127,7 @@ async fn only_the_creator_changes(store: &Store, maker: &Session, other: &Sessio
         "segment save s spent>7",
         &request,
         &apply,
-        "segment delete s",
+        "delete segment s",
         "list add l phone:13800130006",
         "list remove l phone:13800130006",
         "list replace l phone:13800130009",
@@ -135,7 +135,7 @@ async fn only_the_creator_changes(store: &Store, maker: &Session, other: &Sessio
         "list delete f",
         "list delete k",
         "partner delete p",
-        "campaign delete c",
+        "delete campaign c",
     ];
     for change in changes.into_iter().chain(["campaign start c"]) {
         denied(other, change, NOT_OWN)?;
@@ -233,7 +233,7 @@ fn names_in_use_cannot_be_taken_over(store: &Store, ann: &Session, sets: &str) -
     // Either would remove the admin's members from the set.
     denied(ann, sync, SHARED)?;
     denied(ann, &again, SHARED)?;
-    ask(admin, "segment delete few")?;
+    ask(admin, "delete segment few")?;
     denied(ann, "segment save few TRUE", SHARED)?;
 
     ask(admin, "list create allowed phone:13800130000")?;

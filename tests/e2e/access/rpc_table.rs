@@ -29,17 +29,15 @@ Backup | backup | | BeginBackup ExtendBackup ReadObject EndBackup
 Backup | backup manage_policy | | AcceptRestoreRisk PromoteCluster
 BusinessEvent | browse | ListBusinessEvents ProposeConversions ReviewLoad |
 BusinessEvent | browse count | PreviewBusinessEvent ProposeBusinessEvent |
-BusinessEvent | define | | DeleteBusinessEvent DeleteMetric
 Callback | | | Receive GetUnsubscription Unsubscribe
-Campaign | deliver | ListCampaigns GetCampaign | SaveCampaign ControlCampaign DeleteCampaign
+Campaign | deliver | ListCampaigns GetCampaign | SaveCampaign ControlCampaign
 Campaign | deliver lookup | TestCampaign |
 Catalog | browse | ListTables ListIdentifierTypes ListSegments | Apply
 Catalog | browse count | DescribeTable CountRows Plan |
 Catalog | load | | AddColumns WidenColumn
 Catalog | define load | | DeleteTable
-Catalog | define_segments | | DeleteSegment
 Channel | browse | ListChannelKinds ListChannels |
-Channel | manage_channels | | SaveChannel DeleteChannel TestChannel
+Channel | manage_channels | | SaveChannel TestChannel
 Channel | browse lookup | ListPersonConsent |
 Channel | deliver | GetConsent | SetConsent
 Channel | deliver lookup | ListInbox |
@@ -48,7 +46,7 @@ Cluster | operate | | AddCoordinator RemoveCoordinator DrainWorker RemoveWorker
 Cluster | operate | | SetReplication SetTimezone SkipEntry Scale FinalizeUpgrade
 Integrity | operate backup | | VerifyObjects RestoreObject RepairObject
 Connector | load | ListConnectors | ControlConnector
-Connector | manage_connectors | | SaveConnector TestConnector SampleDatabase DeleteConnector
+Connector | manage_connectors | | SaveConnector TestConnector SampleDatabase
 Connector | manage_connectors | | ProposeConnectorMapping
 Connector | manage_connectors reveal | | ListConnectorRequests
 Coupon | deliver | ListCouponPools | CreateCouponPool AddCoupons SetCouponExpiry ReleaseCoupons
@@ -69,7 +67,7 @@ DeliveryPolicy | load | | RecordHeldRefusals
 DeliveryPolicy | manage_policy | | SetDeliveryPolicy
 Document | browse | GetDocuments |
 Document | browse count | PreviewTag |
-Document | define_segments | | DeleteView
+Document | | | DeleteDocument
 Event | collect | | Collect
 EventAnalysis | count | AnalyzeEvents |
 Export | list_members | ExportMembers |
@@ -94,7 +92,7 @@ Model | count | GetModel ReviewPredictions |
 Model | lookup | ExplainScore |
 Reply | deliver lookup | ListReplies | DecideReply
 Reply | deliver | | RecordReply
-Message | deliver | ListSavedMessages | SaveMessage DeleteSavedMessage
+Message | deliver | ListSavedMessages | SaveMessage
 Purpose | count | ListPurposes |
 Purpose | lookup | GetRefusals |
 Purpose | deliver lookup | | SetRefusals
@@ -108,7 +106,6 @@ Privacy | privacy reveal | ExportPerson |
 Profile | lookup | Profile Lookup Timeline SummarizePerson GetNames |
 Profile | lookup list_members | SearchPeople |
 Profile | browse | ListTemplates |
-Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
 Quality | load | | SettleProblem CompareFiles ComputeRowKeys CheckRows GetLoadEffect
@@ -117,7 +114,6 @@ Retention | browse | GetRetention ListTrash |
 Retention | define load | | RestoreTable PurgeTrash
 Retention | privacy | | SetRetention
 ScheduledExport | export define | ListScheduledExports | ControlScheduledExport
-ScheduledExport | manage_channels | | DeleteScheduledExport
 Segment | count | Count CountMany Diff |
 Segment | list_members | Members |
 Segment | export | Watch |
@@ -130,7 +126,7 @@ Slot | decide | Decide | RecordSlotEvents
 Slot | browse | ListSlots |
 Slot | browse count | PreviewSlot |
 Slot | lookup | ExplainSlots |
-Slot | deliver | GetSlotReport | SaveSlot DeleteSlot
+Slot | deliver | GetSlotReport | SaveSlot
 Sql | sql | Query Describe GetAccessRevision |
 Tag | | AwaitRefresh |
 Tag | browse | List Show ListRuns |

@@ -44,7 +44,7 @@ const OPEN: [&str; 10] = [
 ];
 
 /// What answers any valid token.
-const FOR_EVERY_TOKEN: [&str; 9] = [
+const FOR_EVERY_TOKEN: [&str; 10] = [
     "AccessService/CreateToken",
     "AccessService/ListTokens",
     "AccessService/RevokeToken",
@@ -52,6 +52,8 @@ const FOR_EVERY_TOKEN: [&str; 9] = [
     "AuthService/Logout",
     "AuthService/WhoAmI",
     "ClusterService/Status",
+    // The permission depends on the kind: see `deletion.rs`.
+    "DocumentService/DeleteDocument",
     "ServerReflection/ServerReflectionInfo",
     "TagService/AwaitRefresh",
 ];

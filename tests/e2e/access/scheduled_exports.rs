@@ -43,7 +43,7 @@ fn a_snapshot_follows_the_current_grant_of_its_author() -> Result<()> {
     engineer.ask(&apply)?;
     assert_eq!(engineer.ask(&words("export show lake"))?["author"], "ann");
     engineer.fails("permission_denied", &TAKE_OVER)?;
-    engineer.fails("permission_denied", &words("export delete lake"))?;
+    engineer.fails("permission_denied", &words("delete export lake"))?;
 
     let whole = Snapshot::reported(&engineer.ask(&RUN)?)?;
     ensure!(whole.tags().contains(&"illness") && whole.tags().contains(&"rawid_copy"));

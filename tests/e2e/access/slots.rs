@@ -353,9 +353,9 @@ fn check_definitions(store: &Store) -> Result<()> {
         let names_offer = text.contains("slot `wrong`: offer `a`: ");
         assert_eq!(names_offer, cause != "`sensitivity`", "{text}");
     }
-    let before = admin.ask(&["slot", "show", "home", "--yaml"])?;
+    let before = admin.ask(&["get", "slot", "home"])?;
     store.apply(before["yaml"].as_str().context("no YAML")?)?;
-    assert_eq!(admin.ask(&["slot", "show", "home", "--yaml"])?, before);
+    assert_eq!(admin.ask(&["get", "slot", "home"])?, before);
     let sql = "SELECT oneid, count(*) AS value FROM orders WHERE amount > 0 GROUP BY oneid";
     let tag = format!("tag: order_count\nkind: int\nlive: true\nsql: {sql}\n");
     let planned = admin.ask(&["plan", "-f", &store.file("tag.yaml", &tag)?])?;
@@ -363,7 +363,7 @@ fn check_definitions(store: &Store) -> Result<()> {
     assert_eq!(planned["deliveries"], json!([slot]));
     let text = admin.fails("conflict", &["tag", "delete", "order_count"])?;
     assert!(text.contains("slot home"), "{text}");
-    admin.ask(&["slot", "delete", "home"])?;
+    admin.ask(&["delete", "slot", "home"])?;
     admin.ask(&["tag", "delete", "order_count"]).map(drop)
 }
 

@@ -192,7 +192,7 @@ impl<'a> ScriptRunner<'a> {
         let may_refresh =
             arguments.contains(&"--as-of") && !matches!(arguments, ["tag" | "segment", ..]);
         let output = Command::new(std::path::absolute(binary()?)?)
-            .args(arguments)
+            .args(upgraded(arguments))
             .args(may_refresh.then_some("--no-wait"))
             .args(["--endpoint", self.server.client().endpoint()])
             .args(["--output", "json", "--request-timeout", "200s"])
@@ -233,6 +233,19 @@ impl<'a> ScriptRunner<'a> {
             let found = holds(&status).then_some(Value::Null);
             Ok(found.ok_or_else(|| status.to_string()))
         })
+    }
+}
+
+/// A released command after its upgrade step, so that a fixture still checks its stored data.
+fn upgraded<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
+    match *arguments {
+        [
+            kind @ ("segment" | "template" | "campaign" | "channel" | "connector"),
+            "delete",
+            name,
+        ] => vec!["delete", kind, name],
+        [kind @ ("template" | "dashboard"), "list"] => vec!["get", kind],
+        _ => arguments.to_vec(),
     }
 }
 

@@ -73,7 +73,7 @@ fn entering_triggers(shop: &Shop) -> Result<()> {
     shop.order(&[1], 900)?;
     shop.apply(TRIGGERED)?;
     shop.run("campaign start thanks", &[])?;
-    shop.fails("campaign delete thanks", &[], "thanks")?;
+    shop.fails("delete campaign thanks", &[], "thanks")?;
     shop.order(&[2], 900)?;
     let tasks = wait_until("the task is assigned", || {
         let tasks = shop.run("task list --assignee gold", &[])?;
@@ -98,7 +98,7 @@ fn entering_triggers(shop: &Shop) -> Result<()> {
     assert_eq!(shop.run("campaign pause thanks", &[])?["state"], "paused");
     assert_eq!(shop.run("campaign resume thanks", &[])?["entered"], 1);
     assert_eq!(shop.run("campaign end thanks", &[])?["state"], "ended");
-    shop.run("campaign delete thanks", &[])?;
+    shop.run("delete campaign thanks", &[])?;
     shop.fails("campaign show thanks", &[], "thanks")
 }
 

@@ -175,6 +175,6 @@ fn bad_input_is_rejected(shop: &Shop) -> Result<()> {
     let error = error.err().context("the host was accepted")?.to_string();
     assert!(error.contains("not an allowed channel host"), "{error}");
     assert_eq!(shop.hook.calls().len(), calls);
-    shop.run("channel delete slow", &[])?;
+    shop.run("delete channel slow", &[])?;
     shop.fails("channel test slow", &[], "slow")
 }

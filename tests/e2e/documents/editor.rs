@@ -6,7 +6,7 @@ use tagma_proto::{
     channel::{GrpcChannel, connect},
     pb::{
         catalog::v1::{
-            ApplyRequest, ApplyResponse, DeleteViewRequest, Document, DocumentEdit,
+            ApplyRequest, ApplyResponse, DeleteDocumentRequest, Document, DocumentEdit,
             GetDocumentsRequest, PlanRequest, PlanResponse, PreviewTagRequest, PreviewTagResponse,
             catalog_service_client::CatalogServiceClient,
             document_service_client::DocumentServiceClient,
@@ -141,11 +141,24 @@ impl Editor {
     }
 
     pub(crate) async fn delete_view(&self, name: &str) -> Result<()> {
-        let request = self.request(DeleteViewRequest {
+        self.delete("view", name, 0, "").await
+    }
+
+    pub(crate) async fn delete(
+        &self,
+        kind: &str,
+        name: &str,
+        revision: u64,
+        request_id: &str,
+    ) -> Result<()> {
+        let request = self.request(DeleteDocumentRequest {
+            kind: kind.to_owned(),
             name: name.to_owned(),
-            ..DeleteViewRequest::default()
+            revision,
+            request_id: request_id.to_owned(),
+            keep_files: false,
         })?;
-        self.documents().delete_view(request).await?;
+        self.documents().delete_document(request).await?;
         Ok(())
     }
 }

@@ -62,7 +62,7 @@ async fn check_conflicts(orders: &Orders) -> Result<()> {
 
     let other = editor.open("segment", "other").await?;
     assert_eq!(described(&other.inputs), ["segment small"]);
-    orders.ask(&["segment", "delete", "other"])?;
+    orders.ask(&["delete", "segment", "other"])?;
     let late = editor.save(&segment("other", "TRUE"), other.revision).await;
     assert!(rejection(CONFLICT, late).contains("was deleted"));
 

@@ -241,7 +241,7 @@ fn rejections(shop: &Shop) -> Result<()> {
         "its own scores",
     );
     fails(shop.ask("tag delete", "hobbies"), "score");
-    fails(shop.ask("segment delete", "best"), "score");
+    fails(shop.ask("delete segment", "best"), "score");
 
     // A source that has become too small keeps the last scores, and holds up no other tag.
     let scored = shop.members("TRUE", "score")?;

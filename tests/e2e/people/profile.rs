@@ -167,10 +167,10 @@ fn the_first_template_that_fits_says_what_is_shown() -> Result<()> {
     ensure!(chosen["sections"][0]["heading"] == "Value", "{chosen}");
     client.fails_with(&["profile", "phone:p1", "--template", "rihc"], "`rich`")?;
 
-    client.fails_with(&["segment", "delete", "buyers"], "template rich")?;
-    client.ask(&["template", "delete", "rich"])?;
-    client.ask(&["segment", "delete", "buyers"])?;
-    let left = client.ask(&["template", "list"])?;
+    client.fails_with(&["delete", "segment", "buyers"], "template rich")?;
+    client.ask(&["delete", "template", "rich"])?;
+    client.ask(&["delete", "segment", "buyers"])?;
+    let left = client.ask(&["get", "template"])?;
     ensure!(left["templates"][0]["name"] == "everybody", "{left}");
     let path = server.file(
         "wrong.yaml",

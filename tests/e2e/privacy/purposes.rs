@@ -83,7 +83,7 @@ fn models_leave_them_out(server: &Server) -> Result<()> {
     assert_eq!(client.count(scored)?, 389);
 
     client.fails_with(
-        &["segment", "delete", "objectors"],
+        &["delete", "segment", "objectors"],
         "purpose personalization",
     )?;
     ask(server, "privacy derive personalization --none")?;

@@ -31,7 +31,7 @@ fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()>
     let quoting = ["edited", "deleted", "current"].map(|name| segment(name, &gone));
     server.apply(&format!("{tag}{}", quoting.concat()))?;
     server.apply(&segment("edited", "x"))?;
-    client.run("segment delete deleted")?;
+    client.run("delete segment deleted")?;
     client.run(&format!("identity merge member:stays member:{gone}"))?;
     client.run("tag run last_note")?;
     client.run(&format!("identity unmerge member:{gone}"))?;

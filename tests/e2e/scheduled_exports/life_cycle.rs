@@ -70,12 +70,12 @@ fn check_documents(shop: &Shop) -> Result<()> {
     ensure!(!shop.out().exists() && shop.run("export list")?["exports"] == json!([]));
 
     shop.apply(&document.replace("segments: all", "segments: [recent]"))?;
-    let error = shop.error("segment delete recent")?;
+    let error = shop.error("delete segment recent")?;
     ensure!(error.contains("export lake"), "{error}");
     let plan = shop.run(&format!("plan -f {}", shop.file("new.yaml", &document)?))?;
     ensure!(plan.to_string().contains("[recent]"), "{plan}");
     shop.apply(&document)?;
-    let shown = shop.run("export show lake --document")?;
+    let shown = shop.run("get export lake")?["document"].take();
     assert_eq!(
         shop.apply(&shown.to_string())?["changes"][0]["change"],
         "unchanged"
@@ -162,7 +162,7 @@ fn check_changes_meanwhile(shop: &mut Shop) -> Result<()> {
     })?;
     shop.load("member,device,age\nlate,late,40\nM2,D2,40\n")?;
     shop.apply("{segment: adults, expr: age >= 60}")?;
-    shop.run("segment delete brief")?;
+    shop.run("delete segment brief")?;
     shop.run("tag run")?;
     drop(gate);
     let snapshot = Snapshot::reported(&running.join().expect("it does not panic")?)?;
@@ -272,7 +272,7 @@ fn check_bucket(shop: &Shop) -> Result<()> {
     let only = shop.file("only.yaml", "{segment: everybody, expr: 'TRUE'}")?;
     let plan = shop.run(&format!("plan --prune -f {only}"))?.to_string();
     ensure!(plan.contains("also deletes its snapshots"), "{plan}");
-    shop.run("export delete lake")?;
+    shop.run("delete export lake")?;
     ensure!(directories(&own).is_empty() && shop.run("export list")?["exports"] == json!([]));
     Ok(())
 }

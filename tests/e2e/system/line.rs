@@ -13,7 +13,8 @@ use tagma_core::ErrorKind;
 use tagma_proto::channel::{GrpcChannel, boxed};
 use tagma_proto::from_status;
 use tagma_proto::pb::catalog::v1::{
-    ApplyRequest, DeleteSegmentRequest, SourceFile, catalog_service_client::CatalogServiceClient,
+    ApplyRequest, DeleteDocumentRequest, SourceFile, catalog_service_client::CatalogServiceClient,
+    document_service_client::DocumentServiceClient,
 };
 use tagma_proto::pb::cluster::v1::{
     StatusRequest, StatusResponse, cluster_service_client::ClusterServiceClient,
@@ -76,12 +77,13 @@ impl Line {
 
     /// Deletes a segment: the index of the entry.
     pub(super) fn delete_segment(&self, name: &str) -> Result<u64> {
-        let request = DeleteSegmentRequest {
+        let request = DeleteDocumentRequest {
+            kind: "segment".to_owned(),
             name: name.to_owned(),
-            request_id: String::new(),
+            ..DeleteDocumentRequest::default()
         };
-        let mut client = CatalogServiceClient::new(self.channel.clone());
-        Ok(self.wait(client.delete_segment(request))?.log_index)
+        let mut client = DocumentServiceClient::new(self.channel.clone());
+        Ok(self.wait(client.delete_document(request))?.log_index)
     }
 
     /// Announces a producer.

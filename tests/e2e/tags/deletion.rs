@@ -44,8 +44,8 @@ fn a_tag_is_deleted_once_nothing_reads_it() -> Result<()> {
     let readers = "tag `spent` is used by spenders, tag big, template buyer, tag twice";
     ensure!(refused.message.contains(readers), "{refused:?}");
     for arguments in [
-        ["segment", "delete", "spenders"],
-        ["template", "delete", "buyer"],
+        ["delete", "segment", "spenders"],
+        ["delete", "template", "buyer"],
         ["tag", "delete", "big"],
         ["tag", "delete", "twice"],
         ["tag", "delete", "spent"],

@@ -163,7 +163,7 @@ async fn check_library(client: &Client, browser: &mut Browser) -> Result<()> {
     ensure!(problem.contains("message `new`: tag `m`"), "{problem}");
     let pruned = change(&["apply", "--prune"], DOCUMENTS)?;
     assert_eq!([&pruned["name"], &pruned["change"]], ["offer", "removed"]);
-    client.ask(&["message", "delete", "own"])?;
+    client.ask(&["delete", "message", "own"])?;
     assert_eq!(client.ask(&["message", "list"])?["messages"], json!([]));
     Ok(())
 }

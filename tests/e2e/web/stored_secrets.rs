@@ -221,7 +221,7 @@ async fn channels_keep_secrets(admin: &mut Admin, ocean: &Double<OceanEngine>) -
     ensure!(!warnings.contains("secret"), "{warnings}");
     // The entered token was spent by the first channel, whose deletion must not affect the second.
     admin.succeeds("channel test second")?;
-    admin.succeeds("channel delete first")?;
+    admin.succeeds("delete channel first")?;
     ocean.state().quotas.advance(86_400);
     admin.succeeds("channel test second")?;
     ensure!(ocean.state().app.access_tokens.issued() == 3 && other.calls().is_empty());
@@ -288,7 +288,7 @@ async fn an_error_that_quotes_a_secret_is_redacted(
     let request = json!({"json": document.to_string(), "secrets": secrets});
     admin.call(CONNECTORS, "SaveConnector", request).await?;
     admin.fails("connector run rejected", "<AWSAccessKeyId>***<")?;
-    admin.succeeds("connector delete rejected").map(drop)
+    admin.succeeds("delete connector rejected").map(drop)
 }
 
 async fn deleting_the_owner_deletes_its_secrets(
@@ -296,8 +296,8 @@ async fn deleting_the_owner_deletes_its_secrets(
     ocean: &Double<OceanEngine>,
     bucket: &BucketServer,
 ) -> Result<()> {
-    admin.succeeds("channel delete second")?;
-    admin.succeeds("connector delete drops")?;
+    admin.succeeds("delete channel second")?;
+    admin.succeeds("delete connector drops")?;
     let request = json!({"json": connector(bucket, "s3://drops/").to_string()});
     let response = admin.call(CONNECTORS, "SaveConnector", request).await?;
     says(&response, "no stored secret")?;

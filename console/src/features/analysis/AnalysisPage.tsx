@@ -3,8 +3,7 @@ import { ActionIcon, Badge, Button, Menu, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { Check, ChevronDown, Ellipsis, Plus, SearchX } from "lucide-react";
 import { type ReactNode, useId, useState } from "react";
-import { write } from "@/api";
-import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import { deleteDocument } from "@/api/documents";
 import { useSession } from "@/api/session";
 import { PinButton } from "@/features/dashboards/PinButton";
 import { PinnedNote } from "@/features/dashboards/PinnedNote";
@@ -100,7 +99,7 @@ function Actions<Form>({ analysis, draft }: { analysis: Analysis<Form>; draft: D
   const complete = form !== undefined && analysis.isComplete(form);
 
   async function remove() {
-    await write(DocumentService.method.deleteView, { name: own?.document.name });
+    if (own) await deleteDocument("view", own.document);
     openView();
   }
   return (

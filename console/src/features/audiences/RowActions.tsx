@@ -4,7 +4,7 @@ import { Copy, Ellipsis, Filter, Pencil, Send, Trash2 } from "lucide-react";
 import { Fragment } from "react";
 import { write } from "@/api";
 import { useSegments, useTags } from "@/api/catalog";
-import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { deleteDocument } from "@/api/documents";
 import { ListService } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
@@ -90,8 +90,7 @@ export function DeleteDialog({ row, onClose }: { row: AudienceRow; onClose(): vo
   const name = f.name(row);
   const blocked = row.readers.length > 0;
   async function remove() {
-    if (row.kind === "dynamic")
-      await write(CatalogService.method.deleteSegment, { name: row.name });
+    if (row.kind === "dynamic") await deleteDocument("segment", row);
     else await write(ListService.method.deleteList, { name: row.name });
     notify(t("delete.done", { name }));
   }

@@ -22,6 +22,7 @@ export interface AudienceRow {
   path: string;
   readers: Reader[];
   changedUnixUs?: bigint;
+  revision?: bigint;
   /** It comes from a repository, so the console does not change it. */
   readOnly: boolean;
 }
@@ -47,6 +48,7 @@ export function audienceRows(
       path: paths.audience(name),
       readers: document?.readers ?? [],
       changedUnixUs: document?.changedUnixUs,
+      revision: document?.revision,
       readOnly: document?.origin !== "console",
     };
   });

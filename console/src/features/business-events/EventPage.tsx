@@ -2,8 +2,9 @@
 
 import { Button, Group, Stack, Text } from "@mantine/core";
 import { useState } from "react";
-import { useRead, useRpc, useWrite, write } from "@/api";
+import { useRead, useRpc, useWrite } from "@/api";
 import type { BusinessEvent } from "@/api/businessEvents";
+import { deleteDocument } from "@/api/documents";
 import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
@@ -144,7 +145,7 @@ export function EventPage({ event }: { event: BusinessEvent }) {
   const [isDeleting, setDeleting] = useState(false);
   const mayEdit = can("define");
   async function remove() {
-    await write(BusinessEventService.method.deleteBusinessEvent, { name: event.name });
+    await deleteDocument("business_event", { name: event.name, revision: event.edit?.revision });
     go(paths.businessEvents());
   }
   const actions = mayEdit && (

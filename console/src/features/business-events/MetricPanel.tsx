@@ -1,9 +1,9 @@
 // Creates, edits or deletes a metric.
 import { Button, NumberInput, Select, Stack, Text, Textarea } from "@mantine/core";
 import { useState } from "react";
-import { useRpc, write } from "@/api";
+import { useRpc } from "@/api";
 import { isBusinessEvent, isOrderAmount, useRowSources } from "@/api/businessEvents";
-import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
+import { deleteDocument } from "@/api/documents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { type Document, DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { RowsInput } from "@/features/campaign-editor/forms/RowsInput";
@@ -192,7 +192,7 @@ function Form({ saved, events, onClose }: { saved?: Document; events: Table[]; o
         opened={dialog === "delete"}
         title={t("delete.title", words)}
         confirmLabel={common("delete")}
-        onConfirm={() => write(BusinessEventService.method.deleteMetric, { name }).then(onClose)}
+        onConfirm={() => deleteDocument("metric", { name, revision }).then(onClose)}
         onClose={() => setDialog(undefined)}
       >
         {t("delete.note")}

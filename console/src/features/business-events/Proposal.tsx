@@ -4,13 +4,13 @@ import { CircleCheck } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useWrite } from "@/api";
 import { isDraftOf, useBusinessEvent } from "@/api/businessEvents";
-import {
-  type BusinessEventPreview,
-  BusinessEventService,
-  type ConceptProposal,
-  type ProposalQuestion,
+import type {
+  BusinessEventPreview,
+  ConceptProposal,
+  ProposalQuestion,
 } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
@@ -112,7 +112,7 @@ export function Proposal({ loaded, hints, findColumn, population, empty }: Props
   const [omitted, setOmitted] = useState<string[]>([]);
   const [isPlanning, setPlanning] = useState(false);
   const apply = useWrite(CatalogService.method.apply);
-  const remove = useWrite(BusinessEventService.method.deleteBusinessEvent);
+  const remove = useWrite(DocumentService.method.deleteDocument);
   const run = useConceptRun();
 
   const isCatalogue = loaded?.role === "products";
@@ -148,7 +148,10 @@ export function Proposal({ loaded, hints, findColumn, population, empty }: Props
   }
   const reject = () =>
     saved && isDraftOf(saved, loaded?.table, ...(hints?.tables ?? []))
-      ? remove.mutate({ name: saved.name }, { onSuccess: loaded?.onReject })
+      ? remove.mutate(
+          { kind: "business_event", name: saved.name, revision: saved.edit?.revision },
+          { onSuccess: loaded?.onReject },
+        )
       : loaded?.onReject();
   const actions = (
     <>

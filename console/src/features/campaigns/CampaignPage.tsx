@@ -3,6 +3,7 @@ import { ActionIcon, Button, Menu, Stack } from "@mantine/core";
 import { ChartColumn, Ellipsis, SearchX } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useRpc, useWrite, write } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { useSession } from "@/api/session";
 import { go, Link, useFragment } from "@/app/navigation";
@@ -49,7 +50,7 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
   async function confirm(action: NonNullable<typeof asked>) {
     if (action !== "delete")
       return await write(CampaignService.method.controlCampaign, { name, action });
-    await write(CampaignService.method.deleteCampaign, { name });
+    await deleteDocument("campaign", campaign);
     go(paths.campaigns(), { replace: true });
   }
   return (

@@ -3,6 +3,7 @@ import { ActionIcon, Badge, Button, Group, Menu, Stack, Text } from "@mantine/co
 import { Ellipsis, Plug, Plus } from "lucide-react";
 import { useState } from "react";
 import { write } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
 import { setFragment, useFragment } from "@/app/navigation";
@@ -150,7 +151,7 @@ function Actions({ channel, tests, onEdit }: ActionProps) {
           title={t("delete.title", { title })}
           confirmLabel={common("delete")}
           onClose={() => setDeleting(false)}
-          onConfirm={() => write(ChannelService.method.deleteChannel, { name })}
+          onConfirm={() => deleteDocument("channel", channel)}
         >
           {t("delete.note")}
         </ConfirmDialog>

@@ -3,6 +3,7 @@
 import { Alert, Badge, Button, Group, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useWrite, write } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import {
   type Connector,
   type ConnectorKind,
@@ -174,7 +175,7 @@ export function ConnectorPanel({ connector, kind, onEdit, onClose }: Props) {
         onClose={() => setDeleting(false)}
         title={t("delete", { name })}
         confirmLabel={common("delete")}
-        onConfirm={() => write(ConnectorService.method.deleteConnector, { name }).then(onClose)}
+        onConfirm={() => deleteDocument("connector", connector).then(onClose)}
       >
         {t("deleteHint")}
       </ConfirmDialog>

@@ -4,8 +4,8 @@ import { ActionIcon, Badge, Button, Menu, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Ellipsis, Link2, PanelsTopLeft, Plus, SearchX } from "lucide-react";
 import { useState } from "react";
-import { useLoad, write } from "@/api";
-import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import { useLoad } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import { anyOf, hasValue, inSegment, treeOf } from "@/api/people";
 import { useSession } from "@/api/session";
 import { Advanced } from "@/app/advanced";
@@ -219,7 +219,7 @@ function Actions({ dashboard, onEdit }: { dashboard: Dashboard; onEdit(): void }
     copyText(link).then(() => notify(t("share.done")), notifyError);
   }
   async function remove() {
-    await write(DocumentService.method.deleteView, { name });
+    await deleteDocument("view", dashboard.document);
     go(paths.dashboards());
   }
   const download = () => saveFile(`${name}.yaml`, new Blob([yamlOf(dashboard, views)]));

@@ -2,6 +2,7 @@
 import { Badge, Button, Checkbox, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { useWrite, write } from "@/api";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import {
   type ExportError,
   type ScheduledExport,
@@ -18,7 +19,7 @@ import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { useT } from "./texts";
 
-const { controlScheduledExport, deleteScheduledExport } = ScheduledExportService.method;
+const { controlScheduledExport } = ScheduledExportService.method;
 
 const STATES = [
   { id: "waiting", color: "green", actions: ["run", "pause"] },
@@ -132,7 +133,9 @@ export function ExportCard({ item, onEdit }: { item: ScheduledExport; onEdit(): 
         title={t("delete.title", { name })}
         confirmLabel={t("delete")}
         onClose={() => setDialog(undefined)}
-        onConfirm={() => write(deleteScheduledExport, { name, keepFiles })}
+        onConfirm={() =>
+          write(DocumentService.method.deleteDocument, { kind: "export", name, keepFiles })
+        }
       >
         <Checkbox
           label={t("delete.keep")}

@@ -2,7 +2,8 @@
 import { ActionIcon, Badge, Box, Group, Menu, Stack, Text } from "@mantine/core";
 import { Ellipsis, LayoutTemplate } from "lucide-react";
 import { useState } from "react";
-import { useRpc, write } from "@/api";
+import { useRpc } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { ProfileService, type Template } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { useSession } from "@/api/session";
@@ -127,7 +128,12 @@ export default function TemplateList() {
           onClose={() => setDeleting(undefined)}
           title={t("templates.deleteTitle", { name: f.name(deleting) })}
           confirmLabel={common("delete")}
-          onConfirm={() => write(ProfileService.method.deleteTemplate, { name: deleting.name })}
+          onConfirm={() =>
+            deleteDocument(
+              "template",
+              documents?.find(({ name }) => name === deleting.name) ?? deleting,
+            )
+          }
         >
           {t("templates.deleteHint")}
         </ConfirmDialog>

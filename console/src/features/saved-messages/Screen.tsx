@@ -2,8 +2,8 @@
 import { ActionIcon, Badge, Button, Group, Text, UnstyledButton } from "@mantine/core";
 import { Library, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
-import { write } from "@/api";
-import { MessageService, type SavedMessage } from "@/api/gen/tagma/delivery/v1/message_service_pb";
+import { deleteDocument } from "@/api/documents";
+import type { SavedMessage } from "@/api/gen/tagma/delivery/v1/message_service_pb";
 import { ChannelTabs } from "@/features/channels/ChannelTabs";
 import { useT as useChannelT } from "@/features/channels/texts";
 import { Template } from "@/features/deliveries/MessageView";
@@ -120,7 +120,7 @@ export default function Screen() {
           title={t("delete.title", { title: titleOf(deleting) })}
           confirmLabel={common("delete")}
           onClose={() => setDeleting(undefined)}
-          onConfirm={() => write(MessageService.method.deleteSavedMessage, { name: deleting.name })}
+          onConfirm={() => deleteDocument("message", deleting)}
         >
           {t("delete.note")}
         </ConfirmDialog>

@@ -1,7 +1,8 @@
 // The page of a saved or new slot: its editor, its report, and saving or deleting it.
 import { Badge, Box, Button, Stack } from "@mantine/core";
 import { useRef, useState } from "react";
-import { refresh, useWrite, write } from "@/api";
+import { refresh, useWrite } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import { type Slot, SlotService } from "@/api/gen/tagma/slot/v1/slot_service_pb";
 import { useSession } from "@/api/session";
 import { useAdvanced } from "@/app/advanced";
@@ -35,7 +36,7 @@ function DeleteButton({ slot }: { slot: Slot }) {
   const common = useCommon();
   const [opened, setOpened] = useState(false);
   async function remove() {
-    await write(SlotService.method.deleteSlot, { name: slot.name });
+    await deleteDocument("slot", slot);
     go(paths.slots(), { replace: true });
   }
   return (

@@ -4,7 +4,7 @@ import { Ellipsis, Hourglass, Pencil, Repeat, Tags, Trash2 } from "lucide-react"
 import { useState } from "react";
 import { refresh, write } from "@/api";
 import { isDraftOf, useBusinessEvents } from "@/api/businessEvents";
-import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
+import { deleteDocument } from "@/api/documents";
 import { CatalogService, type Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useSession } from "@/api/session";
 import { go } from "@/app/navigation";
@@ -73,7 +73,7 @@ function DeleteDialog({ table, onClose }: DialogProps) {
   );
   const lost = dependents(documents, readers);
   async function remove() {
-    if (draft) await write(BusinessEventService.method.deleteBusinessEvent, { name: draft.name });
+    if (draft) await deleteDocument("business_event", draft);
     const progress = await deleteTable(
       table.name,
       lost.tags.map((tag) => tag.name),

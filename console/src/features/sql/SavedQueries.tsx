@@ -3,6 +3,7 @@ import { ActionIcon, Group, Text, TextInput, UnstyledButton } from "@mantine/cor
 import { Trash2 } from "lucide-react";
 import { useState } from "react";
 import { newId, useRpc, write } from "@/api";
+import { deleteDocument } from "@/api/documents";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { type Document, DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { useSession } from "@/api/session";
@@ -81,7 +82,7 @@ export function SavedQueries({ onOpen }: { onOpen(sql: string): void }) {
           title={t("delete.label", { name: doomed.label })}
           confirmLabel={common("delete")}
           onClose={() => setDoomed(undefined)}
-          onConfirm={() => write(DocumentService.method.deleteView, { name: doomed.document.name })}
+          onConfirm={() => deleteDocument("view", doomed.document)}
         >
           {t("delete.text")}
         </ConfirmDialog>

@@ -125,18 +125,6 @@ pub(super) async fn control_campaign(
     })
 }
 
-pub(super) async fn delete_campaign(
-    context: &Context,
-    request: pb::DeleteCampaignRequest,
-) -> Result<pb::DeleteCampaignResponse> {
-    let engine = LeaderEngine::get(context).await?;
-    let access = context.delivery_access().await;
-    access.controlled_campaign(&engine, &request.name)?;
-    context.store_outcome_labels().await?;
-    engine.delete_campaign(&request.name).await?;
-    Ok(pb::DeleteCampaignResponse {})
-}
-
 fn campaign(context: &Context, info: CampaignInfo) -> pb::Campaign {
     let steps = info.steps.into_iter().map(campaign_progress::step);
     let versions = info.versions.into_iter().map(campaign_progress::version);

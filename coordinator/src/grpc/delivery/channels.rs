@@ -85,15 +85,6 @@ pub(super) async fn save_channel(
     Ok(pb::SaveChannelResponse { channel })
 }
 
-pub(super) async fn delete_channel(
-    context: &Context,
-    request: pb::DeleteChannelRequest,
-) -> Result<pb::DeleteChannelResponse> {
-    let engine = LeaderEngine::get(context).await?;
-    engine.delete_channel(&request.name).await?;
-    Ok(pb::DeleteChannelResponse {})
-}
-
 pub(super) async fn test_channel(
     context: &Context,
     request: pb::TestChannelRequest,

@@ -64,7 +64,6 @@ rpc_table! { ChannelService for Context;
     quorum list_channel_kinds(pb::ListChannelKindsRequest) => channels::list_channel_kinds;
     quorum list_channels(pb::ListChannelsRequest) => channels::list_channels;
     quorum save_channel(pb::SaveChannelRequest) => channels::save_channel;
-    quorum delete_channel(pb::DeleteChannelRequest) => channels::delete_channel;
     quorum test_channel(pb::TestChannelRequest) => channels::test_channel;
     quorum set_consent(pb::SetConsentRequest) => channels::set_consent;
     quorum get_consent(pb::GetConsentRequest) => channels::get_consent;
@@ -92,7 +91,6 @@ rpc_table! { CampaignService for Context;
     quorum save_campaign(pb::SaveCampaignRequest) => campaigns::save_campaign;
     quorum test_campaign(pb::TestCampaignRequest) => super::campaign_test::test_campaign;
     quorum control_campaign(pb::ControlCampaignRequest) => campaigns::control_campaign;
-    quorum delete_campaign(pb::DeleteCampaignRequest) => campaigns::delete_campaign;
 }
 
 rpc_table! { TaskService for Context;

@@ -13,7 +13,6 @@ use crate::{
 rpc_table! { MessageService for Context;
     quorum list_saved_messages(pb::ListSavedMessagesRequest) => list;
     quorum save_message(pb::SaveMessageRequest) => save;
-    quorum delete_saved_message(pb::DeleteSavedMessageRequest) => delete;
 }
 
 async fn list(
@@ -41,17 +40,6 @@ async fn save(
     let saved = engine.save_message(&author, creator, document, request.revision);
     let saved = Some(saved_message(saved.await?));
     Ok(pb::SaveMessageResponse { saved })
-}
-
-async fn delete(
-    context: &Context,
-    request: pb::DeleteSavedMessageRequest,
-) -> Result<pb::DeleteSavedMessageResponse> {
-    let engine = LeaderEngine::get(context).await?;
-    let known = engine.saved_message(&request.name)?;
-    context.authorize_message_deletion(&known).await?;
-    engine.delete_message(&known).await?;
-    Ok(pb::DeleteSavedMessageResponse {})
 }
 
 fn saved_message(saved: SavedMessage) -> pb::SavedMessage {

@@ -9,7 +9,7 @@ use tagma_delivery::{campaign::CampaignSpec, spec::DeliverySpec};
 use tagma_proto::pb::{
     access::v1 as access, catalog::v1 as catalog, cluster::v1 as cluster, delivery::v1 as delivery,
     export::v1 as export, identity::v1 as identity, ingest::v1 as ingest, privacy::v1 as privacy,
-    profile::v1 as profile, segment::v1 as segment, slot::v1 as slot, tag::v1 as tag,
+    segment::v1 as segment, tag::v1 as tag,
 };
 
 use crate::service::Caller;
@@ -52,12 +52,9 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         catalog::AddColumnsResponse => log_index;
         catalog::ApplyRequest => prune;
         catalog::ApplyResponse => log_index;
-        catalog::DeleteBusinessEventRequest => name;
-        catalog::DeleteMetricRequest => name;
-        catalog::DeleteSegmentRequest => name;
+        catalog::DeleteDocumentRequest => kind name keep_files;
         catalog::DeleteTableRequest => name purge;
         catalog::DeleteTableResponse => log_index;
-        catalog::DeleteViewRequest => name;
         catalog::WidenColumnRequest => table column scale;
         cluster::AddCoordinatorRequest => address learner replaces;
         cluster::BeginBackupResponse => backup;
@@ -86,7 +83,6 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         tagma_proto::pb::insight::v1::DeletePartnerRequest => name;
         tagma_proto::pb::insight::v1::ImportPartnerRequest => name identifier_type;
         tagma_proto::pb::insight::v1::SaveLookalikeRequest => name size;
-        profile::DeleteTemplateRequest => name;
         segment::DeleteListRequest => name;
         segment::FreezeSegmentRequest => name;
         segment::ListHeader => name;
@@ -125,10 +121,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
 fn note_input(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
         ingest::ControlConnectorRequest => name action allow_deletions allow_duplicates;
-        ingest::DeleteConnectorRequest => name;
         export::ControlScheduledExportRequest => name action;
-        export::DeleteScheduledExportRequest => name keep_files;
-        slot::DeleteSlotRequest => name;
         tag::SetManualValueRequest => tag remove;
         tag::SetManualValueResponse => people log_index;
     }
@@ -160,10 +153,7 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::ControlDeliveryRequest => id action;
         delivery::CreateCouponPoolRequest => name;
         delivery::DecideReplyRequest => id decision;
-        delivery::DeleteCampaignRequest => name;
-        delivery::DeleteChannelRequest => name;
         delivery::DeleteCouponPoolRequest => pool;
-        delivery::DeleteSavedMessageRequest => name;
         delivery::GetConsentRequest => channel oneid;
         delivery::GetReportRequest => delivery campaign;
         delivery::ListCouponHoldersRequest => pool oneid;

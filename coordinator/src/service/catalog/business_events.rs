@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    ErrorKind, LogIndex, Message, ToMessage,
-    access::Permission,
+    ErrorKind, Message, ToMessage,
     business_event::{EventView, MetricDefinition, resolve_metric},
-    catalog::{ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, Origin, RequestId},
+    catalog::{ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, Origin},
     message,
     schema::Name,
     segment::Scope,
@@ -15,33 +14,13 @@ use tagma_insight::events::check_sum;
 use tagma_mapping::events::keep_inferred_statuses;
 use tagma_sql::{analyse::summarize, guard};
 
-use super::{
-    definitions::{CatalogService, rejection},
-    drafts::Drafts,
-};
+use super::definitions::{CatalogService, rejection};
 use crate::{
     error::{Error, Result},
     service::{authz::View, staging::staged::StagedCatalog},
 };
 
 impl CatalogService {
-    /// Deletes a business event or a metric.
-    ///
-    /// # Errors
-    /// NotFound; PermissionDenied; Conflict or Invalid if it is in use.
-    pub(crate) async fn delete_event_or_metric(
-        &self,
-        definition: DefinitionRef,
-        request: Option<RequestId>,
-    ) -> Result<LogIndex> {
-        self.context.caller.require(Permission::Define)?;
-        let drafts = Drafts {
-            deleted: Some(definition),
-            ..Drafts::default()
-        };
-        Ok(self.apply(drafts, request).await?.0)
-    }
-
     /// Adds `deleted` to the documents' removals, and checks that all business events and metrics
     /// will be valid. Returns warnings.
     #[tagma_macros::boxed]

@@ -8,10 +8,7 @@ use std::{
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
-    catalog::{
-        ApplyDocuments, Catalog, Command, Creator, DataObject, DefinitionKind, DefinitionRef,
-        RequestId,
-    },
+    catalog::{ApplyDocuments, Catalog, Creator, DefinitionKind, DefinitionRef},
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
@@ -22,7 +19,6 @@ use super::origins::takeover_warnings;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    proposal::propose_accepted,
     service::{
         Context,
         authz::View,
@@ -188,27 +184,6 @@ impl CatalogService {
         });
         // For an older index, return that index, so that a change based on it is rejected as stale.
         Ok((segments.collect(), catalog.defined.min(index)))
-    }
-
-    /// Removes a saved segment.
-    ///
-    /// # Errors
-    /// NotFound; PermissionDenied; Conflict if the segment is in use; any error of the Raft
-    /// proposal.
-    pub(crate) async fn delete_segment(
-        &self,
-        name: &str,
-        request: Option<RequestId>,
-    ) -> Result<LogIndex> {
-        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
-        let view = self
-            .context
-            .authorize_change(DataObject::Segment(name.clone()))
-            .await?;
-        self.context.refuse_delivered("segment", &name).await?;
-        let command = Command::DeleteSegment { name };
-        let deleted = propose_accepted(&self.context.raft, command, request).await;
-        Ok(deleted.map_err(|error| view.redacted(error))?.index)
     }
 
     /// Checks the parts of `documents` that depend on other definitions, such as the names and

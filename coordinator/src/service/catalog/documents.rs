@@ -1,18 +1,17 @@
-//! Definitions as documents for editors, and the deletion of saved views.
+//! Definitions as documents for editors.
 
 use std::{collections::BTreeSet, time::Duration};
 
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{
-        ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, LastChange, Lineage, RequestId,
-    },
+    catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange, Lineage},
     document::{Node, ToDocument},
     schema::Name,
     segment::{Expr, lists},
 };
 
 use super::definitions::CatalogService;
+pub(crate) use super::deletion::DocumentDeletion;
 use crate::{
     error::{Error, Result},
     service::authz::{TileAccess, View},
@@ -83,39 +82,6 @@ impl CatalogService {
         let documents =
             documents.filter_map(|one| stored(&view, &lineage, tiles.as_ref(), one, query));
         Ok((documents.collect(), view.visible().applied))
-    }
-
-    /// Deletes a saved view.
-    ///
-    /// # Errors
-    /// NotFound; PermissionDenied; those of the sequencer.
-    pub(crate) async fn delete_view(
-        &self,
-        name: &Name,
-        request: Option<RequestId>,
-    ) -> Result<LogIndex> {
-        let context = &self.context;
-        context.leads().await;
-        let missing = || Error::new(ErrorKind::NotFound, Message::unknown("view", &name));
-        let definition = DefinitionRef::new(DefinitionKind::View, name);
-        let view = context.view().await;
-        if context.hides_saved_view(&view, &definition) {
-            return Err(missing());
-        }
-        context.require_own(view.whole(), &definition)?;
-        context.tile_access(&view).await?.authorize_removal(name)?;
-        let documents = ApplyDocuments {
-            removed: vec![definition],
-            ..ApplyDocuments::default()
-        };
-        context.reaches(documents.level()).await;
-        let random = || RequestId(format!("delete-view-{}", tagma_store::Nonce::random()));
-        let request = request.unwrap_or_else(random);
-        let (index, changes) = context.sequencer.define(documents, request).await?;
-        if changes.is_empty() {
-            return Err(missing());
-        }
-        Ok(index)
     }
 }
 

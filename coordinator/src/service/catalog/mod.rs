@@ -7,6 +7,7 @@ mod business_events;
 mod campaign_checks;
 pub(crate) mod changes;
 pub(super) mod definitions;
+mod deletion;
 mod delivery_documents;
 pub(crate) mod documents;
 pub(super) mod drafts;

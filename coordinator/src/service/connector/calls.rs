@@ -1,4 +1,4 @@
-//! Saving, controlling and deleting connectors, and their status. Only the leader serves these.
+//! Saving and controlling connectors, and their status. Only the leader serves these.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -177,15 +177,6 @@ pub(crate) async fn reset(context: &Context, name: &str, request: ResetRequest) 
     let result = job.spawn_reset(request).await;
     let result = result.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
     result.map_err(|error| Error::new(error.kind(), format!("connector `{name}`: {error}")))
-}
-
-/// Deletes a connector, but not its rows or its position.
-///
-/// # Errors
-/// NotFound; those of proposing.
-pub(crate) async fn delete(context: &Context, name: &str) -> Result<LogIndex> {
-    let connector = StoredConnector::named(&context.catalog(), name)?;
-    commit(context, connector.delete().to_vec()).await
 }
 
 async fn commit(context: &Context, changes: Vec<RecordChange>) -> Result<LogIndex> {

@@ -12,7 +12,7 @@ mod records;
 mod sample;
 mod secrets;
 
-pub(crate) use self::calls::{ConnectorMonitors, control, delete, reset, save, status};
+pub(crate) use self::calls::{ConnectorMonitors, control, reset, save, status};
 pub(super) use self::documents::{key_changes, stage};
 pub(crate) use self::environment::OperatorLimits;
 pub(crate) use self::host::{JobFactory, JobInputs};

@@ -85,7 +85,7 @@ impl StoredConnector {
         }))
     }
 
-    pub(super) fn named(catalog: &Catalog, name: &str) -> Result<Self> {
+    pub(in crate::service) fn named(catalog: &Catalog, name: &str) -> Result<Self> {
         let (mut all, name) = (Self::all(catalog)?, name.to_lowercase());
         let names = all.iter().map(|one| one.document.name.as_str());
         let Some(found) = names.clone().position(|known| known == name) else {
@@ -130,7 +130,8 @@ impl StoredConnector {
         RecordChange::put(self.key(RUN), Expected::Any, body.to_string())
     }
 
-    pub(super) fn delete(&self) -> [RecordChange; 4] {
+    /// The record changes that delete it. Its rows and its position stay.
+    pub(in crate::service) fn delete(&self) -> [RecordChange; 4] {
         let secrets = secrets::owner(&self.document).key();
         let keys = [self.key(DOCUMENT), self.key(PAUSED), self.key(RUN), secrets];
         keys.map(|key| RecordChange::delete(key, Expected::Any))

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tagma_core::{
     LogIndex, Term,
     access::Permission,
-    catalog::{Catalog, Command, ObjectRef, Outcome},
+    catalog::{Catalog, Command, ObjectRef, Outcome, RequestId},
 };
 use tagma_host::{Caller, Node};
 use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
@@ -31,6 +31,7 @@ pub(crate) struct NodeHost {
     /// The key suffix of new objects.
     pub(in crate::service) object_suffix: &'static str,
     read: ReadRequest,
+    request: Option<RequestId>,
 }
 
 impl NodeHost {
@@ -42,6 +43,7 @@ impl NodeHost {
             term,
             object_suffix: "",
             read: ReadRequest::default(),
+            request: None,
         }
     }
 
@@ -53,6 +55,11 @@ impl NodeHost {
     /// The same host, reading the snapshot that a request specifies.
     pub(crate) fn at(self, read: ReadRequest) -> Self {
         Self { read, ..self }
+    }
+
+    /// The same host, for a request that commits once: a retry with its ID changes nothing.
+    pub(in crate::service) fn for_request(self, request: Option<RequestId>) -> Self {
+        Self { request, ..self }
     }
 
     /// Waits until the host's snapshot is readable.
@@ -96,7 +103,8 @@ impl Node for NodeHost {
             // that lags for longer must not stop a purge.
             let _lagging = self.context.served_at(*to, SERVED_WAIT_MAX).await;
         }
-        let applied = propose(&self.context.raft, command, None, Some(self.term)).await?;
+        let request = self.request.clone();
+        let applied = propose(&self.context.raft, command, request, Some(self.term)).await?;
         match applied.outcome {
             Outcome::Refused(refusal) => Err(refusal.into()),
             _ => Ok(applied.index),

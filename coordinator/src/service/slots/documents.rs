@@ -44,7 +44,7 @@ pub(crate) async fn list(context: &Context) -> Result<Vec<SavedSlot>> {
     Ok(visible)
 }
 
-pub(super) async fn find(context: &Context, name: &str) -> Result<SavedSlot> {
+pub(in crate::service) async fn find(context: &Context, name: &str) -> Result<SavedSlot> {
     let mut visible = list(context).await?.into_iter();
     let found = visible.find(|one| one.name().as_str() == name.to_lowercase());
     found.ok_or_else(|| Error::unknown("slot", name, None))
@@ -103,20 +103,6 @@ pub(crate) async fn save(context: &Context, json: &str, revision: u64) -> Result
     let host = NodeHost::new(context.clone());
     saved.revision = host.change_records(vec![saved.stage()]).await?;
     Ok(saved)
-}
-
-/// Deletes a slot.
-///
-/// # Errors
-/// NotFound; PermissionDenied; those of committing.
-#[tagma_macros::boxed]
-pub(crate) async fn delete(context: &Context, name: &str) -> Result<LogIndex> {
-    context.leads().await;
-    let saved = find(context, name).await?;
-    authorize_change(context, Some(&saved)).await?;
-    context.store_outcome_labels().await?;
-    let host = NodeHost::new(context.clone());
-    host.change_records(vec![saved.stage_delete()]).await
 }
 
 /// Adds the changes of slots to `documents`, which must already name the definitions that are
@@ -195,7 +181,10 @@ pub(in crate::service) fn key_changes(
     Ok(both.map_or_else(Vec::new, |(old, new)| old.key_changes(&new)))
 }
 
-async fn authorize_change(context: &Context, old: Option<&SavedSlot>) -> Result<()> {
+pub(in crate::service) async fn authorize_change(
+    context: &Context,
+    old: Option<&SavedSlot>,
+) -> Result<()> {
     context.caller.require(Permission::Deliver)?;
     let is_hidden = match old {
         Some(old) => !context.sees_slot(&old.document).await,

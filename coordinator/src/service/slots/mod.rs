@@ -6,6 +6,6 @@ mod documents;
 mod outcomes;
 
 pub(crate) use self::counts::{CountedSet, count};
-pub(crate) use self::documents::{delete, draft, list, save};
-pub(in crate::service) use self::documents::{key_changes, stage};
+pub(in crate::service) use self::documents::{authorize_change, find, key_changes, stage};
+pub(crate) use self::documents::{draft, list, save};
 pub(crate) use self::outcomes::{record, report, token_key};

@@ -1,9 +1,9 @@
-//! Listing, controlling and deleting exports. Only the leader serves these.
+//! Listing and controlling exports. Only the leader serves these.
 
 use std::sync::Arc;
 
 use tagma_core::{
-    ErrorKind, LogIndex, Message, ToMessage,
+    ErrorKind, Message, ToMessage,
     access::Permission,
     catalog::{Catalog, DataObject},
     document::{ExportDefinition, ExportedNames},
@@ -112,7 +112,7 @@ pub(crate) async fn list(context: &Context) -> Result<VisibleExports> {
     Ok(VisibleExports { exports, view })
 }
 
-async fn named(context: &Context, name: &str) -> Result<Export> {
+pub(in crate::service) async fn named(context: &Context, name: &str) -> Result<Export> {
     let (mut exports, name) = (list(context).await?.exports, name.to_lowercase());
     let names = exports.iter().map(|export| export.name.as_str());
     let Some(found) = names.clone().position(|known| known == name) else {
@@ -144,13 +144,4 @@ pub(crate) async fn control(context: &Context, name: &str, action: &str) -> Resu
         }
     };
     tagma_exports::control(&NodeHost::new(context.clone()), &export, action).await
-}
-
-/// Deletes an export, and its snapshots unless `keeps_files` is set.
-///
-/// # Errors
-/// NotFound; any error of the Raft proposal.
-pub(crate) async fn delete(context: &Context, name: &str, keeps_files: bool) -> Result<LogIndex> {
-    let export = named(context, name).await?;
-    tagma_exports::delete(&NodeHost::new(context.clone()), &export, keeps_files).await
 }

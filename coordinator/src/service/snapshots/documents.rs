@@ -129,7 +129,7 @@ fn deletion_warning(export: &Export) -> Option<Message> {
         message!(
             "export_deletes_snapshots",
             "deleting export `{name}` also deletes its snapshots ({count}): to keep them, run \
-             `tagma export delete --keep-files` first",
+             `tagma delete export {name} --keep-files` first",
             name = export.name,
             count
         )

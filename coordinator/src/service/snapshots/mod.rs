@@ -5,6 +5,7 @@ mod documents;
 mod host;
 mod source;
 
-pub(crate) use self::calls::{VisibleExports, control, delete, list};
+pub(super) use self::calls::named;
+pub(crate) use self::calls::{VisibleExports, control, list};
 pub(super) use self::documents::{key_changes, stage};
 pub(crate) use self::host::set_environment;

@@ -202,10 +202,4 @@ impl Engine {
         self.host.commit(changes).await?;
         self.saved_message(name.as_str())
     }
-
-    /// Deletes a saved message, unless it has changed since it was read.
-    #[tagma_macros::boxed]
-    pub async fn delete_message(&self, saved: &SavedMessage) -> Result<()> {
-        self.host.commit(vec![saved.stage_delete()]).await.map(drop)
-    }
 }

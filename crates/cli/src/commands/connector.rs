@@ -7,8 +7,7 @@ use serde_json::{Value as Json, json};
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{ErrorKind, schema::Name};
 use tagma_proto::pb::ingest::v1::{
-    Connector, ControlConnectorRequest, DeleteConnectorRequest, ListConnectorsRequest,
-    TestConnectorRequest,
+    Connector, ControlConnectorRequest, ListConnectorsRequest, TestConnectorRequest,
 };
 
 use super::stored_secret;
@@ -39,8 +38,6 @@ pub(crate) enum ConnectorVerb {
     /// Continue a paused connector from its position
     Resume(NameArgs),
     SetSecret(stored_secret::SetSecretArgs),
-    /// Delete a connector; its rows and its position are kept
-    Delete(NameArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -109,14 +106,6 @@ pub(crate) async fn run(
         ConnectorVerb::SetSecret(args) => {
             let connector = find(args.name.as_str(), connection).await?;
             return stored_secret::set_for_connector(args, connector, connection, console).await;
-        }
-        ConnectorVerb::Delete(args) => {
-            let name = args.name.to_string();
-            connection
-                .delete_connector(DeleteConnectorRequest { name })
-                .await?;
-            console.note(&format!("deleted connector {}", args.name));
-            return console.json(&json!({"connector": args.name})).map(drop);
         }
     };
     warn(&connector, console);

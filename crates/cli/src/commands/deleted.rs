@@ -9,7 +9,7 @@ use crate::console::Console;
 #[derive(Debug)]
 struct Deleted<'a> {
     /// What it was: also the key of its name in JSON.
-    kind: &'static str,
+    kind: &'a str,
     name: &'a str,
     /// From this index on.
     index: u64,
@@ -29,7 +29,7 @@ impl Serialize for Deleted<'_> {
 /// # Errors
 /// The wait times out, or the output fails.
 pub(super) async fn report_deletion(
-    kind: &'static str,
+    kind: &str,
     name: &str,
     index: u64,
     connection: &Connection,

@@ -10,9 +10,10 @@ use tagma_core::{
     schema::Name,
     time::{MICROS_PER_SECOND, print_timestamp},
 };
+use tagma_proto::pb::catalog::v1::DeleteDocumentRequest;
 use tagma_proto::pb::export::v1::{
-    ControlScheduledExportRequest, DeleteScheduledExportRequest, ExportError, ExportSnapshot,
-    ListScheduledExportsRequest, ScheduledExport,
+    ControlScheduledExportRequest, ExportError, ExportSnapshot, ListScheduledExportsRequest,
+    ScheduledExport,
 };
 
 use crate::{
@@ -28,7 +29,7 @@ pub(crate) enum ExportVerb {
     /// List the exports with their state, newest snapshot and errors
     List,
     /// Show an export's state, errors and snapshots
-    Show(ShowArgs),
+    Show(NameArgs),
     /// Write a snapshot now, wait for it, and print its location
     Run(NameArgs),
     /// Stop writing snapshots; the existing ones still expire
@@ -37,8 +38,6 @@ pub(crate) enum ExportVerb {
     Resume(NameArgs),
     /// Become the export's author, with whose grant it reads; also continues it after a restore
     TakeOver(NameArgs),
-    /// Delete an export, and wait until its snapshots are deleted
-    Delete(DeleteArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -46,26 +45,6 @@ pub(crate) struct NameArgs {
     /// Export name
     #[arg(value_parser = Name::new)]
     name: Name,
-}
-
-#[derive(Debug, clap::Args)]
-pub(crate) struct ShowArgs {
-    /// Export name
-    #[arg(value_parser = Name::new)]
-    name: Name,
-    /// Print only its document, as YAML for `tagma apply`
-    #[arg(long)]
-    document: bool,
-}
-
-#[derive(Debug, clap::Args)]
-pub(crate) struct DeleteArgs {
-    /// Export name
-    #[arg(value_parser = Name::new)]
-    name: Name,
-    /// Leave its files in place; they then never expire, and no erasure reaches them
-    #[arg(long)]
-    keep_files: bool,
 }
 
 pub(crate) async fn run(
@@ -77,7 +56,6 @@ pub(crate) async fn run(
         ExportVerb::List => return print(&all(connection).await?, console),
         ExportVerb::Show(args) => return show(args, connection, console).await,
         ExportVerb::Run(args) => return write(&args.name, connection, console).await,
-        ExportVerb::Delete(args) => return delete(args, connection, console).await,
         ExportVerb::Pause(args) => (&args.name, "pause"),
         ExportVerb::Resume(args) => (&args.name, "resume"),
         ExportVerb::TakeOver(args) => (&args.name, "take_over"),
@@ -149,17 +127,16 @@ async fn write(name: &Name, connection: &Connection, console: &mut Console) -> R
     console.line(&newest.location)
 }
 
-async fn delete(
-    args: &DeleteArgs,
+/// Deletes an export, and waits until its snapshots are deleted.
+pub(super) async fn delete(
+    request: DeleteDocumentRequest,
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let (name, before) = (&args.name, named(&args.name, connection).await?);
-    let request = DeleteScheduledExportRequest {
-        name: name.to_string(),
-        keep_files: args.keep_files,
-    };
-    connection.delete_scheduled_export(request).await?;
+    let name = &Name::new(&request.name).map_err(|error| Failure::Usage(error.to_string()))?;
+    let before = named(name, connection).await?;
+    let keeps_files = request.keep_files || before.state == "restored";
+    connection.delete_document(request).await?;
     while let Some(export) = find(name, connection)
         .await?
         .filter(|one| one.state == "deleting")
@@ -174,7 +151,6 @@ async fn delete(
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
-    let keeps_files = args.keep_files || before.state == "restored";
     let files = if keeps_files {
         "; its files stay, and no erasure will reach them"
     } else {
@@ -186,24 +162,14 @@ async fn delete(
 }
 
 async fn show(
-    args: &ShowArgs,
+    args: &NameArgs,
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
     let export = named(&args.name, connection).await?;
-    let answer = answer(&export);
-    if !args.document {
-        warn_of_stale_tags(&export, console);
-    }
-    if console.json(if args.document {
-        &answer["document"]
-    } else {
-        &answer
-    })? {
+    warn_of_stale_tags(&export, console);
+    if console.json(&answer(&export))? {
         return Ok(());
-    }
-    if args.document {
-        return console.line(export.yaml.trim_end());
     }
     for (key, value) in [
         ("export", export.name.clone()),

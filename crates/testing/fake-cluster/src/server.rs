@@ -548,14 +548,4 @@ impl catalog::catalog_service_server::CatalogService for Fake {
             definitions_index: Some(7),
         }))
     }
-
-    async fn delete_segment(
-        &self,
-        _: Request<catalog::DeleteSegmentRequest>,
-    ) -> Result<Response<catalog::DeleteSegmentResponse>, Status> {
-        self.enter("delete_segment")?;
-        Ok(Response::new(catalog::DeleteSegmentResponse {
-            log_index: 8,
-        }))
-    }
 }

@@ -214,13 +214,6 @@ impl CatalogService for Fake {
     ) -> Answer<catalog::ListSegmentsResponse> {
         Err(refused(ErrorKind::Invalid))
     }
-
-    async fn delete_segment(
-        &self,
-        _: Request<catalog::DeleteSegmentRequest>,
-    ) -> Answer<catalog::DeleteSegmentResponse> {
-        Err(refused(ErrorKind::Invalid))
-    }
 }
 
 fn shard() -> ShardId {

@@ -167,7 +167,7 @@ test("rows that are younger than the connector's delay are waited for", async ()
 test("rows that stay unread fail the import, which removes its connector", async () => {
   const outcome = await importDatabase({ pendingRows: 3n, delayMs: 60_000 });
   expect(outcome).toMatchObject({ error: { reason: "unread" }, remaining: [] });
-  expect(server.calls.at(-1)).toBe("DeleteConnector shop");
+  expect(server.calls.at(-1)).toBe("DeleteDocument shop");
 });
 
 test("an empty database table is read once", async () => {

@@ -4,6 +4,7 @@ import { call, newId, problemOf, refresh } from "@/api";
 import { readsTable } from "@/api/businessEvents";
 import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
 import {
   type LoadFigure,
@@ -163,7 +164,7 @@ async function connect(table: ImportTable, job: Job, changes: Change[]): Promise
     const created = { name: String(JSON.parse(table.connectorJson).connector) };
     changes.push({
       ...created,
-      revert: () => call(ConnectorService.method.deleteConnector, created),
+      revert: () => call(DocumentService.method.deleteDocument, { kind: "connector", ...created }),
     });
   }
   const before = (await listConnectors()).filter(
@@ -198,7 +199,7 @@ async function undoImport(created: string[], changes: Change[]): Promise<string[
   const { events } = await call(BusinessEventService.method.listBusinessEvents, {});
   for (const event of events.filter((one) => created.some((name) => readsTable(one, name)))) {
     if (event.confirmed) return changes.map(({ name }) => name);
-    await call(BusinessEventService.method.deleteBusinessEvent, { name: event.name });
+    await call(DocumentService.method.deleteDocument, { kind: "business_event", name: event.name });
   }
   return await rollBack(changes).finally(refresh);
 }

@@ -1,4 +1,4 @@
-//! Saving, starting, pausing, resuming, ending and deleting campaigns.
+//! Saving, starting, pausing, resuming and ending campaigns.
 
 use std::time::Duration;
 
@@ -99,13 +99,6 @@ impl Engine {
             checked.map_err(|error| beyond_author(&run.author, &error))?;
         }
         Ok(spec)
-    }
-
-    /// Deletes a draft or an ended campaign, with its tasks.
-    #[tagma_macros::boxed]
-    pub async fn delete_campaign(&self, name: &str) -> Result<()> {
-        let changes = CampaignRecords::read(&*self.host, name).stage_delete(name)?;
-        self.host.commit(changes).await.map(drop)
     }
 
     /// Performs `start`, `pause`, `resume` or `end`. Repeating an action changes nothing.

@@ -7,6 +7,7 @@ use tagma_core::{
     catalog::{Expected, Record, RecordChange, STORED_SECRET},
     message,
 };
+use tagma_host::Node;
 
 use super::{last_test, secrets, token_records};
 use crate::{ChannelView, Engine, Error, Result, codec, delivery, spec::ChannelDocument};
@@ -266,14 +267,14 @@ impl Engine {
         self.channel_view(&name)
     }
 
-    /// Deletes a channel that no active delivery uses.
+    /// Deletes a channel that no active delivery uses, with one commit of `node`.
     #[tagma_macros::boxed]
-    pub async fn delete_channel(&self, name: &str) -> Result<()> {
+    pub async fn delete_channel(&self, name: &str, node: &dyn Node) -> Result<LogIndex> {
         let _serial = self.changing.lock().await;
         let records = self.host.records("");
         let changes = stage_delete(records.iter().map(|(key, record)| (key, record)), name)?;
-        self.host.commit(changes).await?;
+        let index = node.change_records(changes).await?;
         self.close_channel(name);
-        Ok(())
+        Ok(index)
     }
 }

@@ -334,7 +334,7 @@ async fn users_errors_and_restores_pause_a_campaign() {
             .save_campaign("ann", &retitled, revision - 1)
             .await
             .map(drop),
-        engine.delete_campaign("c").await,
+        cluster.delete_campaign("c"),
     ];
     assert_eq!(
         rejected.map(|result| result.unwrap_err().kind()),
@@ -352,7 +352,7 @@ async fn users_errors_and_restores_pause_a_campaign() {
     cluster.skip(DAY).await;
     assert!(recipients(&cluster, "d").is_empty());
     assert!(engine.control_campaign("ann", "c", "resume").await.is_err());
-    engine.delete_campaign("c").await.unwrap();
+    cluster.delete_campaign("c").unwrap();
     start(&cluster, json!({})).await;
     assert_eq!(recipients(&cluster, "a"), [0, 0]);
 }

@@ -73,7 +73,7 @@ async fn an_opt_out_wins_in_a_merge_and_survives_its_reversal() {
     // As after an undo and a new load: the address returns under another OneID.
     cluster.people().delete(0);
     cluster.people().add_contact(7, &address(0), "amy");
-    cluster.engine().delete_channel("main").await.unwrap();
+    cluster.delete_channel("main").await.unwrap();
     cluster.channel("main", json!({})).await;
     assert_eq!(reached(&cluster).await, [address(1), address(2)]);
 

@@ -89,7 +89,7 @@ async fn a_campaign_keeps_its_members_until_long_after_its_end() {
     let error = engine.campaign_report("", "c").await.unwrap_err();
     assert!(error.to_string().contains("no report any more"));
     assert!(engine.control_campaign("ann", "c", "start").await.is_err());
-    engine.delete_campaign("c").await.unwrap();
+    cluster.delete_campaign("c").unwrap();
     assert_eq!(kinds(&cluster), [""; 0]);
 }
 

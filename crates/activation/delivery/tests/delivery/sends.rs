@@ -163,7 +163,7 @@ async fn pause_stops_calls_and_cancel_skips_the_rest() {
     cluster.restart();
     sleep(Duration::from_secs(5)).await;
     assert_eq!(cluster.view(&id).state, DeliveryState::Paused);
-    let in_use = cluster.engine().delete_channel("main").await.unwrap_err();
+    let in_use = cluster.delete_channel("main").await.unwrap_err();
     assert_eq!(in_use.kind(), ErrorKind::Conflict);
     control(&cluster, &id, Action::Cancel).await;
     check_send(&cluster, &id).await;
@@ -180,7 +180,7 @@ async fn pause_stops_calls_and_cancel_skips_the_rest() {
             .await
             .is_err()
     );
-    cluster.engine().delete_channel("main").await.unwrap();
+    cluster.delete_channel("main").await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

@@ -64,7 +64,7 @@ async fn earlier_messages_count_through_merges_restarts_and_expiry() {
         Expected::Any,
         settings.to_body(),
     )]);
-    cluster.engine().delete_channel("main").await.unwrap();
+    cluster.delete_channel("main").await.unwrap();
     cluster.people().add([3, 4]);
     cluster.people().merge(0, 3);
     cluster.skip(6 * DAY).await;

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{
-    ControlCampaignRequest, DeleteCampaignRequest, GetCampaignRequest, ListCampaignsRequest, Review,
+    ControlCampaignRequest, GetCampaignRequest, ListCampaignsRequest, Review,
 };
 
 use super::{response, steps, why};
@@ -69,8 +69,6 @@ pub(crate) enum CampaignVerb {
         #[command(flatten)]
         goal: ReportGoalArgs,
     },
-    /// Delete a campaign that is a draft or has ended
-    Delete(NameArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -122,13 +120,6 @@ pub(crate) async fn run(
         CampaignVerb::Test(args) => return trial::run(args, connection, console).await,
         CampaignVerb::Report { campaign, goal } => {
             return report::of_campaign(&campaign.name, goal, connection, console).await;
-        }
-        CampaignVerb::Delete(NameArgs { name }) => {
-            let request = DeleteCampaignRequest { name: name.clone() };
-            connection.delete_campaign(request).await?;
-            console.note(&format!("deleted campaign {name}"));
-            let answer = serde_json::json!({"campaign": name});
-            return console.json(&answer).map(drop);
         }
         CampaignVerb::Why(args) => return why::run(args, connection, console).await,
         CampaignVerb::Start {

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use serde_json::json;
 use tagma_client::{Connection, Failure};
-use tagma_proto::pb::delivery::v1::{DeleteChannelRequest, TestChannelRequest};
+use tagma_proto::pb::delivery::v1::TestChannelRequest;
 
 use super::{inbox, list};
 use crate::{commands::stored_secret, console::Console};
@@ -17,8 +17,6 @@ pub(crate) enum ChannelVerb {
     /// Check a channel's credentials with its service, without sending a message
     Test(NameArgs),
     SetSecret(stored_secret::SetSecretArgs),
-    /// Delete a channel that no active delivery or campaign uses
-    Delete(NameArgs),
     Inbox(inbox::InboxArgs),
     Click(inbox::ClickArgs),
 }
@@ -29,7 +27,7 @@ pub(crate) struct NameArgs {
     name: String,
 }
 
-/// Reads, tests or deletes channels.
+/// Reads or tests channels.
 ///
 /// # Errors
 /// The coordinator's error, or the problem that a test has found.
@@ -45,7 +43,6 @@ pub(crate) async fn run(
         ChannelVerb::SetSecret(args) => {
             stored_secret::set_for_channel(args, connection, console).await
         }
-        ChannelVerb::Delete(args) => delete(&args.name, connection, console).await,
         ChannelVerb::Inbox(args) => inbox::run(args, connection, console).await,
         ChannelVerb::Click(args) => inbox::click(args, connection, console).await,
     }
@@ -61,14 +58,5 @@ async fn test(name: &str, connection: &Connection, console: &mut Console) -> Res
         return Err(Failure::invalid(message));
     }
     console.note(&format!("channel {name} passed its test"));
-    console.json(&json!({"channel": name})).map(drop)
-}
-
-async fn delete(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
-    let request = DeleteChannelRequest {
-        name: name.to_owned(),
-    };
-    connection.delete_channel(request).await?;
-    console.note(&format!("deleted channel {name}"));
     console.json(&json!({"channel": name})).map(drop)
 }

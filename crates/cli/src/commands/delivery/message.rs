@@ -5,8 +5,7 @@ use serde_json::{Map, Value, json};
 use tagma_client::{Connection, Failure};
 use tagma_core::{ErrorKind, Message};
 use tagma_proto::pb::delivery::v1::{
-    DeleteSavedMessageRequest, ListChannelsRequest, ListSavedMessagesRequest,
-    PreviewMessageRequest, SavedMessage, Sms,
+    ListChannelsRequest, ListSavedMessagesRequest, PreviewMessageRequest, SavedMessage, Sms,
 };
 
 use super::deliver;
@@ -21,18 +20,8 @@ use crate::{
 pub(crate) enum MessageVerb {
     /// List the saved messages
     List,
-    /// Print the templates of a saved message
-    Show(NameArgs),
     /// Print a saved message for one person, with its length and parts if it is an SMS
     Preview(PreviewArgs),
-    /// Delete a saved message; deliveries and campaigns keep their copies
-    Delete(NameArgs),
-}
-
-#[derive(Debug, clap::Args)]
-pub(crate) struct NameArgs {
-    /// Message name
-    name: String,
 }
 
 #[derive(Debug, clap::Args)]
@@ -83,7 +72,7 @@ impl SmsAnswer {
     }
 }
 
-/// Reads, previews or deletes saved messages.
+/// Lists or previews saved messages.
 pub(super) async fn run(
     verb: &MessageVerb,
     connection: &Connection,
@@ -91,14 +80,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         MessageVerb::List => print_all(list(connection).await?, console),
-        MessageVerb::Show(args) => print(&find(&args.name, connection).await?, console),
         MessageVerb::Preview(args) => preview(args, connection, console).await,
-        MessageVerb::Delete(NameArgs { name }) => {
-            let request = DeleteSavedMessageRequest { name: name.clone() };
-            connection.delete_saved_message(request).await?;
-            console.note(&format!("deleted message {name}"));
-            console.json(&json!({"message": name})).map(drop)
-        }
     }
 }
 
@@ -131,19 +113,6 @@ fn print_all(messages: Vec<MessageAnswer>, console: &mut Console) -> Result<(), 
         grid.row([one.name, title, one.kind, one.origin]);
     }
     console.grid(&grid)
-}
-
-fn print(message: &MessageAnswer, console: &mut Console) -> Result<(), Failure> {
-    if console.json(message)? {
-        return Ok(());
-    }
-    for (field, value) in &message.content {
-        match value.as_str() {
-            Some(template) => console.line(&format!("{field}: {template}"))?,
-            None => console.line(&format!("{field}: {value}"))?,
-        }
-    }
-    Ok(())
 }
 
 async fn preview(

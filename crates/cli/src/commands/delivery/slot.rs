@@ -3,12 +3,11 @@
 use clap::Subcommand;
 use serde_json::{Value, json};
 use tagma_client::{Connection, Failure};
-use tagma_core::{ErrorKind, Message};
 use tagma_proto::pb::{
     delivery::v1::{Estimate, PeopleNumber},
     slot::v1::{
-        DeleteSlotRequest, ExplainSlotsRequest, GetSlotReportRequest, ListSlotsRequest, OfferCount,
-        OfferReport, PreviewSlotRequest, SlotExplanation,
+        ExplainSlotsRequest, GetSlotReportRequest, ListSlotsRequest, OfferCount, OfferReport,
+        PreviewSlotRequest, SlotExplanation,
     },
 };
 
@@ -27,9 +26,6 @@ pub(crate) enum SlotVerb {
     Show {
         /// Slot name
         name: String,
-        /// Print the slot's document instead
-        #[arg(long)]
-        yaml: bool,
     },
     /// Show what a person would see, and why; nothing is recorded
     Decide {
@@ -47,11 +43,6 @@ pub(crate) enum SlotVerb {
         #[arg(long, value_name = "TIME", value_parser = parse_time)]
         since: Option<i64>,
     },
-    /// Delete a slot; its impressions and clicks stay
-    Delete {
-        /// Slot name
-        name: String,
-    },
 }
 
 /// Runs one of the verbs.
@@ -62,16 +53,9 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         SlotVerb::List => list(connection, console).await,
-        SlotVerb::Show { name, yaml: true } => print_document(name, connection, console).await,
-        SlotVerb::Show { name, yaml: false } => show(name, connection, console).await,
+        SlotVerb::Show { name } => show(name, connection, console).await,
         SlotVerb::Decide { person, names } => decide(person, names, connection, console).await,
         SlotVerb::Report { name, since } => report(name, *since, connection, console).await,
-        SlotVerb::Delete { name } => {
-            let request = DeleteSlotRequest { name: name.clone() };
-            connection.delete_slot(request).await?;
-            console.note(&format!("deleted slot {name}"));
-            console.json(&json!({"slot": name})).map(drop)
-        }
     }
 }
 
@@ -120,24 +104,6 @@ async fn list(connection: &Connection, console: &mut Console) -> Result<(), Fail
         return Ok(());
     }
     print_rows(&rows, ["slot", "title", "origin"], console)
-}
-
-async fn print_document(
-    name: &str,
-    connection: &Connection,
-    console: &mut Console,
-) -> Result<(), Failure> {
-    let slots = connection.list_slots(ListSlotsRequest {}).await?.slots;
-    let Some(slot) = slots.iter().find(|one| one.name == name.to_lowercase()) else {
-        return Err(Failure::local(
-            ErrorKind::NotFound,
-            Message::unknown("slot", &name),
-        ));
-    };
-    if console.json(&json!({"slot": slot.name, "yaml": slot.yaml}))? {
-        return Ok(());
-    }
-    slot.yaml.lines().try_for_each(|line| console.line(line))
 }
 
 fn offer_counts(offer: &OfferCount) -> Value {

@@ -4,6 +4,8 @@ pub(crate) mod apply;
 pub(crate) mod change;
 mod change_output;
 mod cross_check;
+pub(crate) mod delete;
+pub(crate) mod get;
 pub(crate) mod plan;
 mod plan_file;
 mod plan_response;

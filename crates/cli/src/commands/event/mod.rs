@@ -1,7 +1,6 @@
-//! Business events and metrics.
+//! Business events.
 
 mod concepts;
-pub(crate) mod metric;
 mod output;
 mod statuses;
 mod verbs;

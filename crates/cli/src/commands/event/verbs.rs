@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{ErrorKind, catalog::Origin};
 use tagma_proto::pb::catalog::v1::{
-    ApplyRequest, BusinessEventPreview, DeleteBusinessEventRequest, ListBusinessEventsRequest,
-    PreviewBusinessEventRequest, ProposalQuestion, ProposeBusinessEventRequest,
-    ProposeBusinessEventResponse, ProposeConversionsRequest, SourceFile, StatusChoice,
+    ApplyRequest, BusinessEventPreview, ListBusinessEventsRequest, PreviewBusinessEventRequest,
+    ProposalQuestion, ProposeBusinessEventRequest, ProposeBusinessEventResponse,
+    ProposeConversionsRequest, SourceFile, StatusChoice,
 };
 
 use super::{
@@ -14,7 +14,7 @@ use super::{
     output::{event_json, print_proposal},
     statuses::{ClassArgs, STATUSES_HEADING, check_classified},
 };
-use crate::{commands::deleted::report_deletion, console::Console, output::Grid};
+use crate::{console::Console, output::Grid};
 
 /// Propose, confirm and inspect business events, such as a purchase
 #[derive(Debug, clap::Subcommand)]
@@ -31,8 +31,6 @@ pub(crate) enum EventVerb {
     ///
     /// Nothing is changed. Pass the output to `tagma plan` and `tagma apply`.
     Convert(NameArgs),
-    /// Delete an event that no other definition uses
-    Delete(NameArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -111,7 +109,6 @@ pub(crate) async fn run(
         EventVerb::List => return list(connection, console).await,
         EventVerb::Propose(args) => return propose(args, connection, console).await,
         EventVerb::Convert(args) => return convert(&args.name, connection, console).await,
-        EventVerb::Delete(args) => return delete(&args.name, connection, console).await,
         EventVerb::Show(args) | EventVerb::Confirm(args) => (&args.name, Vec::new()),
         EventVerb::Classify(args) => (&args.name, args.statuses.choices()?),
     };
@@ -273,13 +270,4 @@ async fn convert(
         return Ok(());
     }
     console.line(&Vec::from_iter(found.iter().map(|one| one.yaml.trim_end())).join("\n---\n"))
-}
-
-async fn delete(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
-    let request = DeleteBusinessEventRequest {
-        name: name.to_owned(),
-        request_id: request_id(),
-    };
-    let index = connection.delete_business_event(request).await?.log_index;
-    report_deletion("event", name, index, connection, console).await
 }

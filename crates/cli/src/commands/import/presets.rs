@@ -12,8 +12,7 @@ use tagma_load::{
 };
 use tagma_proto::pb::{
     catalog::v1::{
-        ApplyRequest, DeleteBusinessEventRequest, DocumentEdit, ListBusinessEventsRequest,
-        ListTablesRequest, SourceFile, Table,
+        ApplyRequest, DocumentEdit, ListBusinessEventsRequest, ListTablesRequest, SourceFile, Table,
     },
     ingest::v1::{
         ImportTable, ListConnectorsRequest, ProposeImportResponse, TableSample, UploadTarget,
@@ -26,6 +25,7 @@ use super::{
     rollback::{ImportChange, ImportChanges},
     source::ImportSource,
 };
+use crate::commands::document::{delete::deletion, get::Kind};
 
 /// A table that a preset fills.
 pub(super) struct PresetTable {
@@ -246,11 +246,8 @@ pub(super) async fn edit_purchase(
     let mut sources = document["sources"].as_array().cloned().unwrap_or_default();
     change(&mut sources);
     if sources.is_empty() {
-        let request = DeleteBusinessEventRequest {
-            name: saved.name,
-            request_id: request_id(),
-        };
-        return Ok(connection.delete_business_event(request).await?.log_index);
+        let request = deletion(Kind::Event, &saved.name);
+        return Ok(connection.delete_document(request).await?.log_index);
     }
     document["sources"] = Value::Array(sources);
     let json = document.to_string();

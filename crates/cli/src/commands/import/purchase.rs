@@ -43,7 +43,7 @@ fn question_table(key: &str) -> &str {
 fn correction_advice(name: &str) -> String {
     format!(
         "edit the output of `tagma event show {name}`, and apply it with `tagma apply -f FILE`; or \
-         discard its definition with `tagma event delete {name}`, and import all of its tables \
+         discard its definition with `tagma delete event {name}`, and import all of its tables \
          again with --answer"
     )
 }

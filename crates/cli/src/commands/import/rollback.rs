@@ -8,11 +8,14 @@ use tagma_core::ErrorKind;
 use tagma_proto::pb::{
     catalog::v1::{DeleteTableRequest, ListTablesRequest},
     delivery::v1::{ListConsentColumnsRequest, SetConsentColumnRequest},
-    ingest::v1::{DeleteConnectorRequest, UndoLoadRequest},
+    ingest::v1::UndoLoadRequest,
 };
 
 use super::presets::edit_purchase;
-use crate::console::Console;
+use crate::{
+    commands::document::{delete::deletion, get::Kind},
+    console::Console,
+};
 
 /// A deleted connector can write for a moment longer, during which its table cannot be deleted.
 const DELETION_ATTEMPTS_MAX: u32 = 20;
@@ -106,8 +109,8 @@ impl ImportChange {
                 return Err(Failure::invalid("an earlier command started this load"));
             }
             Self::Connector(name) => {
-                let request = DeleteConnectorRequest { name: name.clone() };
-                connection.delete_connector(request).await?;
+                let request = deletion(Kind::Connector, name);
+                connection.delete_document(request).await?;
                 return Ok(());
             }
             Self::PurchaseSource(table) => {
@@ -135,7 +138,7 @@ impl ImportChange {
     fn remedy(&self) -> String {
         match self {
             Self::Table(name) => format!("run `tagma table delete {name} --purge`"),
-            Self::Connector(name) => format!("run `tagma connector delete {name}`"),
+            Self::Connector(name) => format!("run `tagma delete connector {name}`"),
             Self::Load(producer) | Self::ResumedLoad(producer) => {
                 format!("run `tagma load undo {producer}`")
             }

@@ -19,7 +19,7 @@ use crate::{
 ///     tagma profile oneid:4294967296 --as-of 2026-07-01 --template service --rows 3
 ///
 /// Everything is read at one log index. A template (see `template:` documents and
-/// `tagma template list`) defines what is shown and in which order. The first template that matches
+/// `tagma get template`) defines what is shown and in which order. The first template that matches
 /// the person is used; if none matches, all tags, segments and `events` tables are shown.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]

@@ -2,7 +2,6 @@
 
 pub(crate) mod contains;
 pub(crate) mod count;
-pub(crate) mod delete;
 pub(crate) mod diff;
 pub(crate) mod explain;
 pub(crate) mod freeze;
@@ -24,7 +23,6 @@ pub(crate) enum SegmentVerb {
     Show(show::ShowArgs),
     Save(Box<save::SaveArgs>),
     Of(of::OfArgs),
-    Delete(delete::DeleteArgs),
     Freeze(freeze::FreezeArgs),
     Diff(Box<diff::DiffArgs>),
     Watch(watch::WatchArgs),

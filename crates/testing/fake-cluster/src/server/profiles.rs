@@ -133,15 +133,4 @@ impl profile::profile_service_server::ProfileService for Fake {
         let templates = vec![template()];
         Ok(Response::new(profile::ListTemplatesResponse { templates }))
     }
-
-    async fn delete_template(
-        &self,
-        request: Request<profile::DeleteTemplateRequest>,
-    ) -> Result<Response<profile::DeleteTemplateResponse>, Status> {
-        self.enter("delete_template")?;
-        assert_eq!(request.into_inner().request_id.len(), 32);
-        Ok(Response::new(profile::DeleteTemplateResponse {
-            log_index: 9,
-        }))
-    }
 }

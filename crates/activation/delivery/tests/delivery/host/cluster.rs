@@ -155,6 +155,18 @@ impl Cluster {
         self.state().apply(term, changes).unwrap();
     }
 
+    pub(crate) fn delete_campaign(&self, name: &str) -> Result<()> {
+        let changes = tagma_delivery::campaign::stage_delete(self.records().iter(), name)?;
+        self.commit(&changes);
+        Ok(())
+    }
+
+    pub(crate) async fn delete_channel(&self, name: &str) -> Result<()> {
+        let host = self.host();
+        let node = tagma_delivery::Host::node(&host);
+        self.engine().delete_channel(name, node).await.map(drop)
+    }
+
     pub(crate) fn now(&self) -> i64 {
         self.0.now()
     }

@@ -31,7 +31,7 @@ async fn an_unused_channel_keeps_its_token_unless_the_cluster_is_a_restored_copy
     let pass_a_week = || cluster.jump(WEEK, || ocean.state().quotas.advance(WEEK.as_secs()));
     tokio::time::sleep(CHECKED).await;
     assert_eq!((refreshes(), token_keys(&cluster)), (1, 2));
-    cluster.engine().delete_channel("first").await.unwrap();
+    cluster.delete_channel("first").await.unwrap();
     assert_eq!(token_keys(&cluster), 1);
     for week in 1..=6 {
         pass_a_week().await;

@@ -21,7 +21,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/catalog/v1/document_service.proto.
  */
 export const file_tagma_catalog_v1_document_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9jYXRhbG9nL3YxL2RvY3VtZW50X3NlcnZpY2UucHJvdG8SEHRhZ21hLmNhdGFsb2cudjEiLgoMRG9jdW1lbnRFZGl0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQibQoTR2V0RG9jdW1lbnRzUmVxdWVzdBIMCgRraW5kGAEgASgJEg0KBW5hbWVzGAIgAygJEhUKDW1ldGFkYXRhX29ubHkYAyABKAgSFQoIYXRfbGVhc3QYBCABKARIAIgBAUILCglfYXRfbGVhc3QiWAoUR2V0RG9jdW1lbnRzUmVzcG9uc2USLQoJZG9jdW1lbnRzGAEgAygLMhoudGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudBIRCglsb2dfaW5kZXgYAiABKAQirAIKCERvY3VtZW50EgwKBGtpbmQYASABKAkSDAoEbmFtZRgCIAEoCRIMCgRqc29uGAMgASgJEgwKBHlhbWwYBCABKAkSDgoGb3JpZ2luGAUgASgJEhAKCHJldmlzaW9uGAYgASgEEg4KBmF1dGhvchgHIAEoCRIcCg9jaGFuZ2VkX3VuaXhfdXMYCCABKANIAIgBARIuCgdyZWFkZXJzGAkgAygLMh0udGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudFJlZhItCgZpbnB1dHMYCiADKAsyHS50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50UmVmEg8KB2NyZWF0b3IYCyABKAkSFAoMaGlkZGVuX3RpbGVzGAwgASgNQhIKEF9jaGFuZ2VkX3VuaXhfdXMiKQoLRG9jdW1lbnRSZWYSDAoEa2luZBgBIAEoCRIMCgRuYW1lGAIgASgJIlcKEVByZXZpZXdUYWdSZXF1ZXN0EgwKBGpzb24YASABKAkSDgoGc2FtcGxlGAIgASgNEiQKAmF0GAMgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQimgMKElByZXZpZXdUYWdSZXNwb25zZRIMCgRraW5kGAEgASgJEgsKA3NxbBgCIAEoCRISCgpwb3B1bGF0aW9uGAMgASgEEhIKCndpdGhfdmFsdWUYBCABKAQSLQoGZ3JvdXBzGAUgAygLMh0udGFnbWEuaW5zaWdodC52MS5Hcm91cENvdW50cxIXCg9oYXNfbW9yZV9ncm91cHMYBiABKAgSLQoGcGVvcGxlGAcgAygLMh0udGFnbWEuY2F0YWxvZy52MS5QZXJzb25WYWx1ZRItCgVydWxlcxgIIAEoCzIeLnRhZ21hLmNhdGFsb2cudjEuUnVsZXNQcmV2aWV3EikKA3JmbRgJIAEoCzIcLnRhZ21hLmNhdGFsb2cudjEuUmZtUHJldmlldxIRCglsb2dfaW5kZXgYCiABKAQSFQoNYXNfb2ZfdW5peF91cxgLIAEoAxIQCgh3YXJuaW5ncxgMIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYDSADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyIsCgtQZXJzb25WYWx1ZRINCgVvbmVpZBgBIAEoAxIOCgZ2YWx1ZXMYAiADKAkiZAoMUnVsZXNQcmV2aWV3EiwKBXJ1bGVzGAEgAygLMh0udGFnbWEuY2F0YWxvZy52MS5SdWxlTWF0Y2hlcxIRCgl1bm1hdGNoZWQYAiABKAQSEwoLb3ZlcmxhcHBpbmcYAyABKAQiMAoLUnVsZU1hdGNoZXMSDwoHbWF0Y2hlZBgBIAEoBBIQCghhc3NpZ25lZBgCIAEoBCKsAQoKUmZtUHJldmlldxIOCgZidXllcnMYASABKAQSLQoHcmVjZW5jeRgCIAEoCzIcLnRhZ21hLmNhdGFsb2cudjEuUmZtTWVhc3VyZRIvCglmcmVxdWVuY3kYAyABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJmbU1lYXN1cmUSLgoIbW9uZXRhcnkYBCABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJmbU1lYXN1cmUiUQoKUmZtTWVhc3VyZRIRCgl0aHJlc2hvbGQYASABKAkSMAoJaGlzdG9ncmFtGAIgAygLMh0udGFnbWEuaW5zaWdodC52MS5Hcm91cENvdW50cyI1ChFEZWxldGVWaWV3UmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiJwoSRGVsZXRlVmlld1Jlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBDKiAgoPRG9jdW1lbnRTZXJ2aWNlEl0KDEdldERvY3VtZW50cxIlLnRhZ21hLmNhdGFsb2cudjEuR2V0RG9jdW1lbnRzUmVxdWVzdBomLnRhZ21hLmNhdGFsb2cudjEuR2V0RG9jdW1lbnRzUmVzcG9uc2USVwoKUHJldmlld1RhZxIjLnRhZ21hLmNhdGFsb2cudjEuUHJldmlld1RhZ1JlcXVlc3QaJC50YWdtYS5jYXRhbG9nLnYxLlByZXZpZXdUYWdSZXNwb25zZRJXCgpEZWxldGVWaWV3EiMudGFnbWEuY2F0YWxvZy52MS5EZWxldGVWaWV3UmVxdWVzdBokLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlVmlld1Jlc3BvbnNlQkQKFGRldi50YWdtYS5jYXRhbG9nLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jYXRhbG9nL3YxO2NhdGFsb2d2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_segment_service]);
+  fileDesc("Cid0YWdtYS9jYXRhbG9nL3YxL2RvY3VtZW50X3NlcnZpY2UucHJvdG8SEHRhZ21hLmNhdGFsb2cudjEiLgoMRG9jdW1lbnRFZGl0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQibQoTR2V0RG9jdW1lbnRzUmVxdWVzdBIMCgRraW5kGAEgASgJEg0KBW5hbWVzGAIgAygJEhUKDW1ldGFkYXRhX29ubHkYAyABKAgSFQoIYXRfbGVhc3QYBCABKARIAIgBAUILCglfYXRfbGVhc3QiWAoUR2V0RG9jdW1lbnRzUmVzcG9uc2USLQoJZG9jdW1lbnRzGAEgAygLMhoudGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudBIRCglsb2dfaW5kZXgYAiABKAQirAIKCERvY3VtZW50EgwKBGtpbmQYASABKAkSDAoEbmFtZRgCIAEoCRIMCgRqc29uGAMgASgJEgwKBHlhbWwYBCABKAkSDgoGb3JpZ2luGAUgASgJEhAKCHJldmlzaW9uGAYgASgEEg4KBmF1dGhvchgHIAEoCRIcCg9jaGFuZ2VkX3VuaXhfdXMYCCABKANIAIgBARIuCgdyZWFkZXJzGAkgAygLMh0udGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudFJlZhItCgZpbnB1dHMYCiADKAsyHS50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50UmVmEg8KB2NyZWF0b3IYCyABKAkSFAoMaGlkZGVuX3RpbGVzGAwgASgNQhIKEF9jaGFuZ2VkX3VuaXhfdXMiKQoLRG9jdW1lbnRSZWYSDAoEa2luZBgBIAEoCRIMCgRuYW1lGAIgASgJIlcKEVByZXZpZXdUYWdSZXF1ZXN0EgwKBGpzb24YASABKAkSDgoGc2FtcGxlGAIgASgNEiQKAmF0GAMgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQimgMKElByZXZpZXdUYWdSZXNwb25zZRIMCgRraW5kGAEgASgJEgsKA3NxbBgCIAEoCRISCgpwb3B1bGF0aW9uGAMgASgEEhIKCndpdGhfdmFsdWUYBCABKAQSLQoGZ3JvdXBzGAUgAygLMh0udGFnbWEuaW5zaWdodC52MS5Hcm91cENvdW50cxIXCg9oYXNfbW9yZV9ncm91cHMYBiABKAgSLQoGcGVvcGxlGAcgAygLMh0udGFnbWEuY2F0YWxvZy52MS5QZXJzb25WYWx1ZRItCgVydWxlcxgIIAEoCzIeLnRhZ21hLmNhdGFsb2cudjEuUnVsZXNQcmV2aWV3EikKA3JmbRgJIAEoCzIcLnRhZ21hLmNhdGFsb2cudjEuUmZtUHJldmlldxIRCglsb2dfaW5kZXgYCiABKAQSFQoNYXNfb2ZfdW5peF91cxgLIAEoAxIQCgh3YXJuaW5ncxgMIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYDSADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyIsCgtQZXJzb25WYWx1ZRINCgVvbmVpZBgBIAEoAxIOCgZ2YWx1ZXMYAiADKAkiZAoMUnVsZXNQcmV2aWV3EiwKBXJ1bGVzGAEgAygLMh0udGFnbWEuY2F0YWxvZy52MS5SdWxlTWF0Y2hlcxIRCgl1bm1hdGNoZWQYAiABKAQSEwoLb3ZlcmxhcHBpbmcYAyABKAQiMAoLUnVsZU1hdGNoZXMSDwoHbWF0Y2hlZBgBIAEoBBIQCghhc3NpZ25lZBgCIAEoBCKsAQoKUmZtUHJldmlldxIOCgZidXllcnMYASABKAQSLQoHcmVjZW5jeRgCIAEoCzIcLnRhZ21hLmNhdGFsb2cudjEuUmZtTWVhc3VyZRIvCglmcmVxdWVuY3kYAyABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJmbU1lYXN1cmUSLgoIbW9uZXRhcnkYBCABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJmbU1lYXN1cmUiUQoKUmZtTWVhc3VyZRIRCgl0aHJlc2hvbGQYASABKAkSMAoJaGlzdG9ncmFtGAIgAygLMh0udGFnbWEuaW5zaWdodC52MS5Hcm91cENvdW50cyJtChVEZWxldGVEb2N1bWVudFJlcXVlc3QSDAoEa2luZBgBIAEoCRIMCgRuYW1lGAIgASgJEhAKCHJldmlzaW9uGAMgASgEEhIKCnJlcXVlc3RfaWQYBCABKAkSEgoKa2VlcF9maWxlcxgFIAEoCCIrChZEZWxldGVEb2N1bWVudFJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBDKuAgoPRG9jdW1lbnRTZXJ2aWNlEl0KDEdldERvY3VtZW50cxIlLnRhZ21hLmNhdGFsb2cudjEuR2V0RG9jdW1lbnRzUmVxdWVzdBomLnRhZ21hLmNhdGFsb2cudjEuR2V0RG9jdW1lbnRzUmVzcG9uc2USVwoKUHJldmlld1RhZxIjLnRhZ21hLmNhdGFsb2cudjEuUHJldmlld1RhZ1JlcXVlc3QaJC50YWdtYS5jYXRhbG9nLnYxLlByZXZpZXdUYWdSZXNwb25zZRJjCg5EZWxldGVEb2N1bWVudBInLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlRG9jdW1lbnRSZXF1ZXN0GigudGFnbWEuY2F0YWxvZy52MS5EZWxldGVEb2N1bWVudFJlc3BvbnNlQkQKFGRldi50YWdtYS5jYXRhbG9nLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jYXRhbG9nL3YxO2NhdGFsb2d2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_segment_service]);
 
 /**
  * A tag, segment, template or view that is created or changed in an editor. Its origin is
@@ -561,38 +561,67 @@ export const RfmMeasureSchema: GenMessage<RfmMeasure> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_document_service, 11);
 
 /**
- * @generated from message tagma.catalog.v1.DeleteViewRequest
+ * @generated from message tagma.catalog.v1.DeleteDocumentRequest
  */
-export type DeleteViewRequest = Message<"tagma.catalog.v1.DeleteViewRequest"> & {
+export type DeleteDocumentRequest = Message<"tagma.catalog.v1.DeleteDocumentRequest"> & {
   /**
-   * Name of the view to delete. Required.
+   * Kind of the document. Required. The kinds, by the permission that they need:
    *
-   * @generated from field: string name = 1;
+   * - `define_segments`: `segment`, and `view`, which includes dashboards
+   * - `define`: `template`, `business_event`, `metric`
+   * - `deliver`: `campaign`, `message`, `slot`
+   * - `manage_channels`: `channel`, `export`
+   * - `manage_connectors`: `connector`
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * Name of the document. Required.
+   *
+   * @generated from field: string name = 2;
    */
   name: string;
+
+  /**
+   * The `revision` that the caller has read. The call fails with `conflict` if the document has
+   * changed since. An export has no revision. 0: delete any revision.
+   *
+   * @generated from field: uint64 revision = 3;
+   */
+  revision: bigint;
 
   /**
    * Idempotency key: a random string chosen by the client. For one day, a retry with the same key
    * returns the outcome of the first call. Empty: retries are not deduplicated.
    *
-   * @generated from field: string request_id = 2;
+   * @generated from field: string request_id = 4;
    */
   requestId: string;
+
+  /**
+   * For an export: leave its complete snapshots in place. They then never expire, and no erasure
+   * reaches them. False: they are deleted in the background.
+   *
+   * @generated from field: bool keep_files = 5;
+   */
+  keepFiles: boolean;
 };
 
 /**
- * Describes the message tagma.catalog.v1.DeleteViewRequest.
- * Use `create(DeleteViewRequestSchema)` to create a new message.
+ * Describes the message tagma.catalog.v1.DeleteDocumentRequest.
+ * Use `create(DeleteDocumentRequestSchema)` to create a new message.
  */
-export const DeleteViewRequestSchema: GenMessage<DeleteViewRequest> = /*@__PURE__*/
+export const DeleteDocumentRequestSchema: GenMessage<DeleteDocumentRequest> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_document_service, 12);
 
 /**
- * @generated from message tagma.catalog.v1.DeleteViewResponse
+ * @generated from message tagma.catalog.v1.DeleteDocumentResponse
  */
-export type DeleteViewResponse = Message<"tagma.catalog.v1.DeleteViewResponse"> & {
+export type DeleteDocumentResponse = Message<"tagma.catalog.v1.DeleteDocumentResponse"> & {
   /**
-   * Log index of the entry that deleted the view.
+   * A log index that includes the deletion.
    *
    * @generated from field: uint64 log_index = 1;
    */
@@ -600,14 +629,14 @@ export type DeleteViewResponse = Message<"tagma.catalog.v1.DeleteViewResponse"> 
 };
 
 /**
- * Describes the message tagma.catalog.v1.DeleteViewResponse.
- * Use `create(DeleteViewResponseSchema)` to create a new message.
+ * Describes the message tagma.catalog.v1.DeleteDocumentResponse.
+ * Use `create(DeleteDocumentResponseSchema)` to create a new message.
  */
-export const DeleteViewResponseSchema: GenMessage<DeleteViewResponse> = /*@__PURE__*/
+export const DeleteDocumentResponseSchema: GenMessage<DeleteDocumentResponse> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_document_service, 13);
 
 /**
- * Reads definitions as documents, previews tags and deletes saved views. Use `CatalogService.Apply`
+ * Reads definitions as documents, previews tags and deletes documents. Use `CatalogService.Apply`
  * to save documents.
  *
  * @generated from service tagma.catalog.v1.DocumentService
@@ -635,14 +664,14 @@ export const DocumentService: GenService<{
     output: typeof PreviewTagResponseSchema;
   },
   /**
-   * Deletes a saved view or a dashboard. Tiles that show the view stay, and say that it is gone.
+   * Deletes a document of any kind but a tag or table. The caller needs the permission of its kind.
    *
-   * @generated from rpc tagma.catalog.v1.DocumentService.DeleteView
+   * @generated from rpc tagma.catalog.v1.DocumentService.DeleteDocument
    */
-  deleteView: {
+  deleteDocument: {
     methodKind: "unary";
-    input: typeof DeleteViewRequestSchema;
-    output: typeof DeleteViewResponseSchema;
+    input: typeof DeleteDocumentRequestSchema;
+    output: typeof DeleteDocumentResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_catalog_v1_document_service, 0);

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/channel_service.proto.
  */
 export const file_tagma_delivery_v1_channel_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kIvUBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkSEgoKc3luY3NfdGFncxgIIAEoCBIOCgZtZWRpdW0YCSABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiJAoURGVsZXRlQ2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSIXChVEZWxldGVDaGFubmVsUmVzcG9uc2UiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMivwEKEVNldENvbnNlbnRSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDgoGc3RhdHVzGAIgASgJEhEKCWFkZHJlc3NlcxgDIAMoCRIOCgZvbmVpZHMYBCADKAMSDgoGc291cmNlGAUgASgJEhkKEW92ZXJyaWRlX3JlZnVzYWxzGAYgASgIEg4KBnJlYXNvbhgHIAEoCRIMCgRsb2FkGAggASgEEg4KBmNvbHVtbhgJIAEoCRINCgV0b3BpYxgKIAEoCSJ+ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQSDwoHc2tpcHBlZBgDIAEoBBIXCg93aXRob3V0X2NvbnNlbnQYBCABKAQSGgoSdW51c2FibGVfcG9zaXRpb25zGAUgAygNIikKGExpc3RQZXJzb25Db25zZW50UmVxdWVzdBINCgVvbmVpZBgBIAEoAyK+AQoZTGlzdFBlcnNvbkNvbnNlbnRSZXNwb25zZRIzCghjaGFubmVscxgBIAMoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxDb25zZW50EjYKCW1hcmtldGluZxgCIAMoCzIjLnRhZ21hLmRlbGl2ZXJ5LnYxLk1hcmtldGluZ0NvbnNlbnQSNAoHaGlzdG9yeRgDIAMoCzIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRTdGF0ZW1lbnQizAIKEENvbnNlbnRTdGF0ZW1lbnQSDgoGY2hvaWNlGAEgASgJEg8KB3JlZnVzZXMYAiABKAgSDgoGc291cmNlGAMgASgJEh0KEHJlY29yZGVkX3VuaXhfdXMYBCABKANIAIgBARIbCg5zdGF0ZWRfdW5peF91cxgFIAEoA0gBiAEBEg4KBm1lZGl1bRgGIAEoCRIPCgdwdXJwb3NlGAcgASgJEg8KB2NoYW5uZWwYCCABKAkSDgoGY29sdW1uGAkgASgJEg8KB2FjY291bnQYCiABKAkSDgoGYXV0aG9yGAsgASgJEg4KBnJlYXNvbhgMIAEoCRIOCgZ1bmRvbmUYDSABKAgSEQoJdW5vcmRlcmVkGA4gASgIEg0KBXRvcGljGA8gASgJQhMKEV9yZWNvcmRlZF91bml4X3VzQhEKD19zdGF0ZWRfdW5peF91cyIyChBNYXJrZXRpbmdDb25zZW50Eg4KBm1lZGl1bRgBIAEoCRIOCgZzdGF0dXMYAiABKAkiQAoOQ2hhbm5lbENvbnNlbnQSDwoHY2hhbm5lbBgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzdGF0dXMYAyABKAkiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDIqcBChJHZXRDb25zZW50UmVzcG9uc2USDgoGc3RhdHVzGAEgASgJEhMKC3N1cHByZXNzaW9uGAIgASgJEh8KEnN1cHByZXNzZWRfdW5peF91cxgDIAEoA0gAiAEBEjQKB2hpc3RvcnkYBCADKAsyIy50YWdtYS5kZWxpdmVyeS52MS5Db25zZW50U3RhdGVtZW50QhUKE19zdXBwcmVzc2VkX3VuaXhfdXMiMgoQTGlzdEluYm94UmVxdWVzdBIPCgdjaGFubmVsGAEgASgJEg0KBWxpbWl0GAIgASgNIkYKEUxpc3RJbmJveFJlc3BvbnNlEjEKCG1lc3NhZ2VzGAEgAygLMh8udGFnbWEuZGVsaXZlcnkudjEuSW5ib3hNZXNzYWdlIo8CCgxJbmJveE1lc3NhZ2USEAoIZGVsaXZlcnkYASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCRI9Cgdjb250ZW50GAQgAygLMiwudGFnbWEuZGVsaXZlcnkudjEuSW5ib3hNZXNzYWdlLkNvbnRlbnRFbnRyeRIUCgxzZW50X3VuaXhfdXMYBSABKAMSIwoDc21zGAYgASgLMhYudGFnbWEuZGVsaXZlcnkudjEuU21zEhIKCmxpbmtfdG9rZW4YByABKAkSDwoHY2xpY2tlZBgIIAEoCBouCgxDb250ZW50RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATL8BgoOQ2hhbm5lbFNlcnZpY2USawoQTGlzdENoYW5uZWxLaW5kcxIqLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsS2luZHNSZXF1ZXN0GisudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1Jlc3BvbnNlEl8KDExpc3RDaGFubmVscxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbHNSZXNwb25zZRJcCgtTYXZlQ2hhbm5lbBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVzcG9uc2USYgoNRGVsZXRlQ2hhbm5lbBInLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGV0ZUNoYW5uZWxSZXF1ZXN0GigudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlc3BvbnNlElwKC1Rlc3RDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXNwb25zZRJZCgpTZXRDb25zZW50EiQudGFnbWEuZGVsaXZlcnkudjEuU2V0Q29uc2VudFJlcXVlc3QaJS50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVzcG9uc2USbgoRTGlzdFBlcnNvbkNvbnNlbnQSKy50YWdtYS5kZWxpdmVyeS52MS5MaXN0UGVyc29uQ29uc2VudFJlcXVlc3QaLC50YWdtYS5kZWxpdmVyeS52MS5MaXN0UGVyc29uQ29uc2VudFJlc3BvbnNlElkKCkdldENvbnNlbnQSJC50YWdtYS5kZWxpdmVyeS52MS5HZXRDb25zZW50UmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXNwb25zZRJWCglMaXN0SW5ib3gSIy50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXF1ZXN0GiQudGFnbWEuZGVsaXZlcnkudjEuTGlzdEluYm94UmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_delivery_v1_sms]);
+  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kIvUBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkSEgoKc3luY3NfdGFncxgIIAEoCBIOCgZtZWRpdW0YCSABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMivwEKEVNldENvbnNlbnRSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDgoGc3RhdHVzGAIgASgJEhEKCWFkZHJlc3NlcxgDIAMoCRIOCgZvbmVpZHMYBCADKAMSDgoGc291cmNlGAUgASgJEhkKEW92ZXJyaWRlX3JlZnVzYWxzGAYgASgIEg4KBnJlYXNvbhgHIAEoCRIMCgRsb2FkGAggASgEEg4KBmNvbHVtbhgJIAEoCRINCgV0b3BpYxgKIAEoCSJ+ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQSDwoHc2tpcHBlZBgDIAEoBBIXCg93aXRob3V0X2NvbnNlbnQYBCABKAQSGgoSdW51c2FibGVfcG9zaXRpb25zGAUgAygNIikKGExpc3RQZXJzb25Db25zZW50UmVxdWVzdBINCgVvbmVpZBgBIAEoAyK+AQoZTGlzdFBlcnNvbkNvbnNlbnRSZXNwb25zZRIzCghjaGFubmVscxgBIAMoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxDb25zZW50EjYKCW1hcmtldGluZxgCIAMoCzIjLnRhZ21hLmRlbGl2ZXJ5LnYxLk1hcmtldGluZ0NvbnNlbnQSNAoHaGlzdG9yeRgDIAMoCzIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRTdGF0ZW1lbnQizAIKEENvbnNlbnRTdGF0ZW1lbnQSDgoGY2hvaWNlGAEgASgJEg8KB3JlZnVzZXMYAiABKAgSDgoGc291cmNlGAMgASgJEh0KEHJlY29yZGVkX3VuaXhfdXMYBCABKANIAIgBARIbCg5zdGF0ZWRfdW5peF91cxgFIAEoA0gBiAEBEg4KBm1lZGl1bRgGIAEoCRIPCgdwdXJwb3NlGAcgASgJEg8KB2NoYW5uZWwYCCABKAkSDgoGY29sdW1uGAkgASgJEg8KB2FjY291bnQYCiABKAkSDgoGYXV0aG9yGAsgASgJEg4KBnJlYXNvbhgMIAEoCRIOCgZ1bmRvbmUYDSABKAgSEQoJdW5vcmRlcmVkGA4gASgIEg0KBXRvcGljGA8gASgJQhMKEV9yZWNvcmRlZF91bml4X3VzQhEKD19zdGF0ZWRfdW5peF91cyIyChBNYXJrZXRpbmdDb25zZW50Eg4KBm1lZGl1bRgBIAEoCRIOCgZzdGF0dXMYAiABKAkiQAoOQ2hhbm5lbENvbnNlbnQSDwoHY2hhbm5lbBgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzdGF0dXMYAyABKAkiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDIqcBChJHZXRDb25zZW50UmVzcG9uc2USDgoGc3RhdHVzGAEgASgJEhMKC3N1cHByZXNzaW9uGAIgASgJEh8KEnN1cHByZXNzZWRfdW5peF91cxgDIAEoA0gAiAEBEjQKB2hpc3RvcnkYBCADKAsyIy50YWdtYS5kZWxpdmVyeS52MS5Db25zZW50U3RhdGVtZW50QhUKE19zdXBwcmVzc2VkX3VuaXhfdXMiMgoQTGlzdEluYm94UmVxdWVzdBIPCgdjaGFubmVsGAEgASgJEg0KBWxpbWl0GAIgASgNIkYKEUxpc3RJbmJveFJlc3BvbnNlEjEKCG1lc3NhZ2VzGAEgAygLMh8udGFnbWEuZGVsaXZlcnkudjEuSW5ib3hNZXNzYWdlIo8CCgxJbmJveE1lc3NhZ2USEAoIZGVsaXZlcnkYASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCRI9Cgdjb250ZW50GAQgAygLMiwudGFnbWEuZGVsaXZlcnkudjEuSW5ib3hNZXNzYWdlLkNvbnRlbnRFbnRyeRIUCgxzZW50X3VuaXhfdXMYBSABKAMSIwoDc21zGAYgASgLMhYudGFnbWEuZGVsaXZlcnkudjEuU21zEhIKCmxpbmtfdG9rZW4YByABKAkSDwoHY2xpY2tlZBgIIAEoCBouCgxDb250ZW50RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATKYBgoOQ2hhbm5lbFNlcnZpY2USawoQTGlzdENoYW5uZWxLaW5kcxIqLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsS2luZHNSZXF1ZXN0GisudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1Jlc3BvbnNlEl8KDExpc3RDaGFubmVscxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbHNSZXNwb25zZRJcCgtTYXZlQ2hhbm5lbBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVzcG9uc2USXAoLVGVzdENoYW5uZWwSJS50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlc3BvbnNlElkKClNldENvbnNlbnQSJC50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnNlbnRSZXNwb25zZRJuChFMaXN0UGVyc29uQ29uc2VudBIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RQZXJzb25Db25zZW50UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RQZXJzb25Db25zZW50UmVzcG9uc2USWQoKR2V0Q29uc2VudBIkLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXF1ZXN0GiUudGFnbWEuZGVsaXZlcnkudjEuR2V0Q29uc2VudFJlc3BvbnNlElYKCUxpc3RJbmJveBIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RJbmJveFJlcXVlc3QaJC50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_delivery_v1_sms]);
 
 /**
  * @generated from message tagma.delivery.v1.ListChannelKindsRequest
@@ -395,38 +395,6 @@ export const SaveChannelResponseSchema: GenMessage<SaveChannelResponse> = /*@__P
   messageDesc(file_tagma_delivery_v1_channel_service, 9);
 
 /**
- * @generated from message tagma.delivery.v1.DeleteChannelRequest
- */
-export type DeleteChannelRequest = Message<"tagma.delivery.v1.DeleteChannelRequest"> & {
-  /**
-   * Name of the channel. Required.
-   *
-   * @generated from field: string name = 1;
-   */
-  name: string;
-};
-
-/**
- * Describes the message tagma.delivery.v1.DeleteChannelRequest.
- * Use `create(DeleteChannelRequestSchema)` to create a new message.
- */
-export const DeleteChannelRequestSchema: GenMessage<DeleteChannelRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 10);
-
-/**
- * @generated from message tagma.delivery.v1.DeleteChannelResponse
- */
-export type DeleteChannelResponse = Message<"tagma.delivery.v1.DeleteChannelResponse"> & {
-};
-
-/**
- * Describes the message tagma.delivery.v1.DeleteChannelResponse.
- * Use `create(DeleteChannelResponseSchema)` to create a new message.
- */
-export const DeleteChannelResponseSchema: GenMessage<DeleteChannelResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 11);
-
-/**
  * @generated from message tagma.delivery.v1.TestChannelRequest
  */
 export type TestChannelRequest = Message<"tagma.delivery.v1.TestChannelRequest"> & {
@@ -443,7 +411,7 @@ export type TestChannelRequest = Message<"tagma.delivery.v1.TestChannelRequest">
  * Use `create(TestChannelRequestSchema)` to create a new message.
  */
 export const TestChannelRequestSchema: GenMessage<TestChannelRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 12);
+  messageDesc(file_tagma_delivery_v1_channel_service, 10);
 
 /**
  * @generated from message tagma.delivery.v1.TestChannelResponse
@@ -469,7 +437,7 @@ export type TestChannelResponse = Message<"tagma.delivery.v1.TestChannelResponse
  * Use `create(TestChannelResponseSchema)` to create a new message.
  */
 export const TestChannelResponseSchema: GenMessage<TestChannelResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 13);
+  messageDesc(file_tagma_delivery_v1_channel_service, 11);
 
 /**
  * @generated from message tagma.delivery.v1.SetConsentRequest
@@ -558,7 +526,7 @@ export type SetConsentRequest = Message<"tagma.delivery.v1.SetConsentRequest"> &
  * Use `create(SetConsentRequestSchema)` to create a new message.
  */
 export const SetConsentRequestSchema: GenMessage<SetConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 14);
+  messageDesc(file_tagma_delivery_v1_channel_service, 12);
 
 /**
  * @generated from message tagma.delivery.v1.SetConsentResponse
@@ -606,7 +574,7 @@ export type SetConsentResponse = Message<"tagma.delivery.v1.SetConsentResponse">
  * Use `create(SetConsentResponseSchema)` to create a new message.
  */
 export const SetConsentResponseSchema: GenMessage<SetConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 15);
+  messageDesc(file_tagma_delivery_v1_channel_service, 13);
 
 /**
  * @generated from message tagma.delivery.v1.ListPersonConsentRequest
@@ -625,7 +593,7 @@ export type ListPersonConsentRequest = Message<"tagma.delivery.v1.ListPersonCons
  * Use `create(ListPersonConsentRequestSchema)` to create a new message.
  */
 export const ListPersonConsentRequestSchema: GenMessage<ListPersonConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 16);
+  messageDesc(file_tagma_delivery_v1_channel_service, 14);
 
 /**
  * @generated from message tagma.delivery.v1.ListPersonConsentResponse
@@ -658,7 +626,7 @@ export type ListPersonConsentResponse = Message<"tagma.delivery.v1.ListPersonCon
  * Use `create(ListPersonConsentResponseSchema)` to create a new message.
  */
 export const ListPersonConsentResponseSchema: GenMessage<ListPersonConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 17);
+  messageDesc(file_tagma_delivery_v1_channel_service, 15);
 
 /**
  * One refusal or agreement in the record of consent.
@@ -777,7 +745,7 @@ export type ConsentStatement = Message<"tagma.delivery.v1.ConsentStatement"> & {
  * Use `create(ConsentStatementSchema)` to create a new message.
  */
 export const ConsentStatementSchema: GenMessage<ConsentStatement> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 18);
+  messageDesc(file_tagma_delivery_v1_channel_service, 16);
 
 /**
  * What a consent column says about a person.
@@ -805,7 +773,7 @@ export type MarketingConsent = Message<"tagma.delivery.v1.MarketingConsent"> & {
  * Use `create(MarketingConsentSchema)` to create a new message.
  */
 export const MarketingConsentSchema: GenMessage<MarketingConsent> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 19);
+  messageDesc(file_tagma_delivery_v1_channel_service, 17);
 
 /**
  * A person's consent on one channel.
@@ -840,7 +808,7 @@ export type ChannelConsent = Message<"tagma.delivery.v1.ChannelConsent"> & {
  * Use `create(ChannelConsentSchema)` to create a new message.
  */
 export const ChannelConsentSchema: GenMessage<ChannelConsent> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 20);
+  messageDesc(file_tagma_delivery_v1_channel_service, 18);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentRequest
@@ -873,7 +841,7 @@ export type GetConsentRequest = Message<"tagma.delivery.v1.GetConsentRequest"> &
  * Use `create(GetConsentRequestSchema)` to create a new message.
  */
 export const GetConsentRequestSchema: GenMessage<GetConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 21);
+  messageDesc(file_tagma_delivery_v1_channel_service, 19);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentResponse
@@ -915,7 +883,7 @@ export type GetConsentResponse = Message<"tagma.delivery.v1.GetConsentResponse">
  * Use `create(GetConsentResponseSchema)` to create a new message.
  */
 export const GetConsentResponseSchema: GenMessage<GetConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 22);
+  messageDesc(file_tagma_delivery_v1_channel_service, 20);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxRequest
@@ -941,7 +909,7 @@ export type ListInboxRequest = Message<"tagma.delivery.v1.ListInboxRequest"> & {
  * Use `create(ListInboxRequestSchema)` to create a new message.
  */
 export const ListInboxRequestSchema: GenMessage<ListInboxRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 23);
+  messageDesc(file_tagma_delivery_v1_channel_service, 21);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxResponse
@@ -960,7 +928,7 @@ export type ListInboxResponse = Message<"tagma.delivery.v1.ListInboxResponse"> &
  * Use `create(ListInboxResponseSchema)` to create a new message.
  */
 export const ListInboxResponseSchema: GenMessage<ListInboxResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 24);
+  messageDesc(file_tagma_delivery_v1_channel_service, 22);
 
 /**
  * A message in a `sandbox` channel, rendered with the person's current tags.
@@ -1031,7 +999,7 @@ export type InboxMessage = Message<"tagma.delivery.v1.InboxMessage"> & {
  * Use `create(InboxMessageSchema)` to create a new message.
  */
 export const InboxMessageSchema: GenMessage<InboxMessage> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 25);
+  messageDesc(file_tagma_delivery_v1_channel_service, 23);
 
 /**
  * Manages channels and consent.
@@ -1068,16 +1036,6 @@ export const ChannelService: GenService<{
     methodKind: "unary";
     input: typeof SaveChannelRequestSchema;
     output: typeof SaveChannelResponseSchema;
-  },
-  /**
-   * Deletes a channel. Fails with `conflict` if an active delivery or campaign uses it.
-   *
-   * @generated from rpc tagma.delivery.v1.ChannelService.DeleteChannel
-   */
-  deleteChannel: {
-    methodKind: "unary";
-    input: typeof DeleteChannelRequestSchema;
-    output: typeof DeleteChannelResponseSchema;
   },
   /**
    * Checks a channel's credentials with its service. No message is sent. A failure is stored as

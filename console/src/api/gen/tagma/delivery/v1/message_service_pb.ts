@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/message_service.proto.
  */
 export const file_tagma_delivery_v1_message_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9tZXNzYWdlX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxInoKDFNhdmVkTWVzc2FnZRIMCgRuYW1lGAEgASgJEg0KBXRpdGxlGAIgASgJEgwKBGtpbmQYAyABKAkSDAoEanNvbhgEIAEoCRIQCghyZXZpc2lvbhgFIAEoBBIOCgZvcmlnaW4YBiABKAkSDwoHY3JlYXRvchgHIAEoCSIaChhMaXN0U2F2ZWRNZXNzYWdlc1JlcXVlc3QiTgoZTGlzdFNhdmVkTWVzc2FnZXNSZXNwb25zZRIxCghtZXNzYWdlcxgBIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVkTWVzc2FnZSI0ChJTYXZlTWVzc2FnZVJlcXVlc3QSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCJFChNTYXZlTWVzc2FnZVJlc3BvbnNlEi4KBXNhdmVkGAEgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuU2F2ZWRNZXNzYWdlIikKGURlbGV0ZVNhdmVkTWVzc2FnZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIcChpEZWxldGVTYXZlZE1lc3NhZ2VSZXNwb25zZTLRAgoOTWVzc2FnZVNlcnZpY2USbgoRTGlzdFNhdmVkTWVzc2FnZXMSKy50YWdtYS5kZWxpdmVyeS52MS5MaXN0U2F2ZWRNZXNzYWdlc1JlcXVlc3QaLC50YWdtYS5kZWxpdmVyeS52MS5MaXN0U2F2ZWRNZXNzYWdlc1Jlc3BvbnNlElwKC1NhdmVNZXNzYWdlEiUudGFnbWEuZGVsaXZlcnkudjEuU2F2ZU1lc3NhZ2VSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuU2F2ZU1lc3NhZ2VSZXNwb25zZRJxChJEZWxldGVTYXZlZE1lc3NhZ2USLC50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVTYXZlZE1lc3NhZ2VSZXF1ZXN0Gi0udGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlU2F2ZWRNZXNzYWdlUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM");
+  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9tZXNzYWdlX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxInoKDFNhdmVkTWVzc2FnZRIMCgRuYW1lGAEgASgJEg0KBXRpdGxlGAIgASgJEgwKBGtpbmQYAyABKAkSDAoEanNvbhgEIAEoCRIQCghyZXZpc2lvbhgFIAEoBBIOCgZvcmlnaW4YBiABKAkSDwoHY3JlYXRvchgHIAEoCSIaChhMaXN0U2F2ZWRNZXNzYWdlc1JlcXVlc3QiTgoZTGlzdFNhdmVkTWVzc2FnZXNSZXNwb25zZRIxCghtZXNzYWdlcxgBIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVkTWVzc2FnZSI0ChJTYXZlTWVzc2FnZVJlcXVlc3QSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCJFChNTYXZlTWVzc2FnZVJlc3BvbnNlEi4KBXNhdmVkGAEgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuU2F2ZWRNZXNzYWdlMt4BCg5NZXNzYWdlU2VydmljZRJuChFMaXN0U2F2ZWRNZXNzYWdlcxIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RTYXZlZE1lc3NhZ2VzUmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RTYXZlZE1lc3NhZ2VzUmVzcG9uc2USXAoLU2F2ZU1lc3NhZ2USJS50YWdtYS5kZWxpdmVyeS52MS5TYXZlTWVzc2FnZVJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5TYXZlTWVzc2FnZVJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z");
 
 /**
  * A message in the library.
@@ -158,38 +158,6 @@ export const SaveMessageResponseSchema: GenMessage<SaveMessageResponse> = /*@__P
   messageDesc(file_tagma_delivery_v1_message_service, 4);
 
 /**
- * @generated from message tagma.delivery.v1.DeleteSavedMessageRequest
- */
-export type DeleteSavedMessageRequest = Message<"tagma.delivery.v1.DeleteSavedMessageRequest"> & {
-  /**
-   * Name of the message. Required.
-   *
-   * @generated from field: string name = 1;
-   */
-  name: string;
-};
-
-/**
- * Describes the message tagma.delivery.v1.DeleteSavedMessageRequest.
- * Use `create(DeleteSavedMessageRequestSchema)` to create a new message.
- */
-export const DeleteSavedMessageRequestSchema: GenMessage<DeleteSavedMessageRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_message_service, 5);
-
-/**
- * @generated from message tagma.delivery.v1.DeleteSavedMessageResponse
- */
-export type DeleteSavedMessageResponse = Message<"tagma.delivery.v1.DeleteSavedMessageResponse"> & {
-};
-
-/**
- * Describes the message tagma.delivery.v1.DeleteSavedMessageResponse.
- * Use `create(DeleteSavedMessageResponseSchema)` to create a new message.
- */
-export const DeleteSavedMessageResponseSchema: GenMessage<DeleteSavedMessageResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_message_service, 6);
-
-/**
  * Manages saved messages. A delivery or campaign gets a copy of a message's content, so a later
  * change does not affect it.
  *
@@ -215,16 +183,6 @@ export const MessageService: GenService<{
     methodKind: "unary";
     input: typeof SaveMessageRequestSchema;
     output: typeof SaveMessageResponseSchema;
-  },
-  /**
-   * Deletes a saved message.
-   *
-   * @generated from rpc tagma.delivery.v1.MessageService.DeleteSavedMessage
-   */
-  deleteSavedMessage: {
-    methodKind: "unary";
-    input: typeof DeleteSavedMessageRequestSchema;
-    output: typeof DeleteSavedMessageResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_delivery_v1_message_service, 0);

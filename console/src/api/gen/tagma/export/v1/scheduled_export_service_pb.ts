@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/export/v1/scheduled_export_service.proto.
  */
 export const file_tagma_export_v1_scheduled_export_service: GenFile = /*@__PURE__*/
-  fileDesc("Ci50YWdtYS9leHBvcnQvdjEvc2NoZWR1bGVkX2V4cG9ydF9zZXJ2aWNlLnByb3RvEg90YWdtYS5leHBvcnQudjEiigMKD1NjaGVkdWxlZEV4cG9ydBIMCgRuYW1lGAEgASgJEg0KBXN0YXRlGAIgASgJEgwKBGpzb24YAyABKAkSDAoEeWFtbBgEIAEoCRIOCgZhdXRob3IYBSABKAkSHQoQbmV4dF9ydW5fdW5peF91cxgGIAEoA0gAiAEBEjIKCXNuYXBzaG90cxgHIAMoCzIfLnRhZ21hLmV4cG9ydC52MS5FeHBvcnRTbmFwc2hvdBIwCgpsYXN0X2Vycm9yGAggASgLMhwudGFnbWEuZXhwb3J0LnYxLkV4cG9ydEVycm9yEjIKDGV4cGlyeV9lcnJvchgJIAEoCzIcLnRhZ21hLmV4cG9ydC52MS5FeHBvcnRFcnJvchIYChBmaW5pc2hlZF9yZXF1ZXN0GAogASgEEhAKCHdhcm5pbmdzGAsgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgMIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljQhMKEV9uZXh0X3J1bl91bml4X3VzIrsBCg5FeHBvcnRTbmFwc2hvdBIQCghsb2NhdGlvbhgBIAEoCRIRCglsb2dfaW5kZXgYAiABKAQSFQoNYXNfb2ZfdW5peF91cxgDIAEoAxIXCg9leHBpcmVzX3VuaXhfdXMYBCABKAMSDgoGcGVvcGxlGAUgASgEEhIKCnNpemVfYnl0ZXMYBiABKAQSGAoQc2tpcHBlZF9zZWdtZW50cxgHIAMoCRIWCg5vbWl0dGVkX3Blb3BsZRgIIAEoBCJhCgtFeHBvcnRFcnJvchIPCgdtZXNzYWdlGAEgASgJEisKBmRldGFpbBgCIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhQKDHRpbWVfdW5peF91cxgDIAEoAyIdChtMaXN0U2NoZWR1bGVkRXhwb3J0c1JlcXVlc3QiUQocTGlzdFNjaGVkdWxlZEV4cG9ydHNSZXNwb25zZRIxCgdleHBvcnRzGAEgAygLMiAudGFnbWEuZXhwb3J0LnYxLlNjaGVkdWxlZEV4cG9ydCI9Ch1Db250cm9sU2NoZWR1bGVkRXhwb3J0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg4KBmFjdGlvbhgCIAEoCSIxCh5Db250cm9sU2NoZWR1bGVkRXhwb3J0UmVzcG9uc2USDwoHcmVxdWVzdBgBIAEoBCJAChxEZWxldGVTY2hlZHVsZWRFeHBvcnRSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKa2VlcF9maWxlcxgCIAEoCCIyCh1EZWxldGVTY2hlZHVsZWRFeHBvcnRSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQygAMKFlNjaGVkdWxlZEV4cG9ydFNlcnZpY2UScwoUTGlzdFNjaGVkdWxlZEV4cG9ydHMSLC50YWdtYS5leHBvcnQudjEuTGlzdFNjaGVkdWxlZEV4cG9ydHNSZXF1ZXN0Gi0udGFnbWEuZXhwb3J0LnYxLkxpc3RTY2hlZHVsZWRFeHBvcnRzUmVzcG9uc2USeQoWQ29udHJvbFNjaGVkdWxlZEV4cG9ydBIuLnRhZ21hLmV4cG9ydC52MS5Db250cm9sU2NoZWR1bGVkRXhwb3J0UmVxdWVzdBovLnRhZ21hLmV4cG9ydC52MS5Db250cm9sU2NoZWR1bGVkRXhwb3J0UmVzcG9uc2USdgoVRGVsZXRlU2NoZWR1bGVkRXhwb3J0Ei0udGFnbWEuZXhwb3J0LnYxLkRlbGV0ZVNjaGVkdWxlZEV4cG9ydFJlcXVlc3QaLi50YWdtYS5leHBvcnQudjEuRGVsZXRlU2NoZWR1bGVkRXhwb3J0UmVzcG9uc2VCQQoTZGV2LnRhZ21hLmV4cG9ydC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZXhwb3J0L3YxO2V4cG9ydHYxYgZwcm90bzM", [file_tagma_common_v1_error]);
+  fileDesc("Ci50YWdtYS9leHBvcnQvdjEvc2NoZWR1bGVkX2V4cG9ydF9zZXJ2aWNlLnByb3RvEg90YWdtYS5leHBvcnQudjEiigMKD1NjaGVkdWxlZEV4cG9ydBIMCgRuYW1lGAEgASgJEg0KBXN0YXRlGAIgASgJEgwKBGpzb24YAyABKAkSDAoEeWFtbBgEIAEoCRIOCgZhdXRob3IYBSABKAkSHQoQbmV4dF9ydW5fdW5peF91cxgGIAEoA0gAiAEBEjIKCXNuYXBzaG90cxgHIAMoCzIfLnRhZ21hLmV4cG9ydC52MS5FeHBvcnRTbmFwc2hvdBIwCgpsYXN0X2Vycm9yGAggASgLMhwudGFnbWEuZXhwb3J0LnYxLkV4cG9ydEVycm9yEjIKDGV4cGlyeV9lcnJvchgJIAEoCzIcLnRhZ21hLmV4cG9ydC52MS5FeHBvcnRFcnJvchIYChBmaW5pc2hlZF9yZXF1ZXN0GAogASgEEhAKCHdhcm5pbmdzGAsgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgMIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljQhMKEV9uZXh0X3J1bl91bml4X3VzIrsBCg5FeHBvcnRTbmFwc2hvdBIQCghsb2NhdGlvbhgBIAEoCRIRCglsb2dfaW5kZXgYAiABKAQSFQoNYXNfb2ZfdW5peF91cxgDIAEoAxIXCg9leHBpcmVzX3VuaXhfdXMYBCABKAMSDgoGcGVvcGxlGAUgASgEEhIKCnNpemVfYnl0ZXMYBiABKAQSGAoQc2tpcHBlZF9zZWdtZW50cxgHIAMoCRIWCg5vbWl0dGVkX3Blb3BsZRgIIAEoBCJhCgtFeHBvcnRFcnJvchIPCgdtZXNzYWdlGAEgASgJEisKBmRldGFpbBgCIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhQKDHRpbWVfdW5peF91cxgDIAEoAyIdChtMaXN0U2NoZWR1bGVkRXhwb3J0c1JlcXVlc3QiUQocTGlzdFNjaGVkdWxlZEV4cG9ydHNSZXNwb25zZRIxCgdleHBvcnRzGAEgAygLMiAudGFnbWEuZXhwb3J0LnYxLlNjaGVkdWxlZEV4cG9ydCI9Ch1Db250cm9sU2NoZWR1bGVkRXhwb3J0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg4KBmFjdGlvbhgCIAEoCSIxCh5Db250cm9sU2NoZWR1bGVkRXhwb3J0UmVzcG9uc2USDwoHcmVxdWVzdBgBIAEoBDKIAgoWU2NoZWR1bGVkRXhwb3J0U2VydmljZRJzChRMaXN0U2NoZWR1bGVkRXhwb3J0cxIsLnRhZ21hLmV4cG9ydC52MS5MaXN0U2NoZWR1bGVkRXhwb3J0c1JlcXVlc3QaLS50YWdtYS5leHBvcnQudjEuTGlzdFNjaGVkdWxlZEV4cG9ydHNSZXNwb25zZRJ5ChZDb250cm9sU2NoZWR1bGVkRXhwb3J0Ei4udGFnbWEuZXhwb3J0LnYxLkNvbnRyb2xTY2hlZHVsZWRFeHBvcnRSZXF1ZXN0Gi8udGFnbWEuZXhwb3J0LnYxLkNvbnRyb2xTY2hlZHVsZWRFeHBvcnRSZXNwb25zZUJBChNkZXYudGFnbWEuZXhwb3J0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9leHBvcnQvdjE7ZXhwb3J0djFiBnByb3RvMw", [file_tagma_common_v1_error]);
 
 /**
  * An export and its state.
@@ -299,51 +299,6 @@ export const ControlScheduledExportResponseSchema: GenMessage<ControlScheduledEx
   messageDesc(file_tagma_export_v1_scheduled_export_service, 6);
 
 /**
- * @generated from message tagma.export.v1.DeleteScheduledExportRequest
- */
-export type DeleteScheduledExportRequest = Message<"tagma.export.v1.DeleteScheduledExportRequest"> & {
-  /**
-   * Name of the export. Required.
-   *
-   * @generated from field: string name = 1;
-   */
-  name: string;
-
-  /**
-   * If true, its files stay, and neither expiry nor a purge will ever delete them.
-   *
-   * @generated from field: bool keep_files = 2;
-   */
-  keepFiles: boolean;
-};
-
-/**
- * Describes the message tagma.export.v1.DeleteScheduledExportRequest.
- * Use `create(DeleteScheduledExportRequestSchema)` to create a new message.
- */
-export const DeleteScheduledExportRequestSchema: GenMessage<DeleteScheduledExportRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_export_v1_scheduled_export_service, 7);
-
-/**
- * @generated from message tagma.export.v1.DeleteScheduledExportResponse
- */
-export type DeleteScheduledExportResponse = Message<"tagma.export.v1.DeleteScheduledExportResponse"> & {
-  /**
-   * Log index of the deletion.
-   *
-   * @generated from field: uint64 log_index = 1;
-   */
-  logIndex: bigint;
-};
-
-/**
- * Describes the message tagma.export.v1.DeleteScheduledExportResponse.
- * Use `create(DeleteScheduledExportResponseSchema)` to create a new message.
- */
-export const DeleteScheduledExportResponseSchema: GenMessage<DeleteScheduledExportResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_export_v1_scheduled_export_service, 8);
-
-/**
  * Manages the exports that `export:` documents define. The leader writes their snapshots, and every
  * call is forwarded to it.
  *
@@ -369,16 +324,6 @@ export const ScheduledExportService: GenService<{
     methodKind: "unary";
     input: typeof ControlScheduledExportRequestSchema;
     output: typeof ControlScheduledExportResponseSchema;
-  },
-  /**
-   * Deletes an export. It stays listed as `deleting` until its snapshots are deleted.
-   *
-   * @generated from rpc tagma.export.v1.ScheduledExportService.DeleteScheduledExport
-   */
-  deleteScheduledExport: {
-    methodKind: "unary";
-    input: typeof DeleteScheduledExportRequestSchema;
-    output: typeof DeleteScheduledExportResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_export_v1_scheduled_export_service, 0);

@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/slot/v1/slot_service.proto.
  */
 export const file_tagma_slot_v1_slot_service: GenFile = /*@__PURE__*/
-  fileDesc("CiB0YWdtYS9zbG90L3YxL3Nsb3Rfc2VydmljZS5wcm90bxINdGFnbWEuc2xvdC52MSIuCg1EZWNpZGVSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRINCgVzbG90cxgCIAMoCSJPCg5EZWNpZGVSZXNwb25zZRIqCglkZWNpc2lvbnMYASADKAsyFy50YWdtYS5zbG90LnYxLkRlY2lzaW9uEhEKCWxvZ19pbmRleBgCIAEoBCKdAQoIRGVjaXNpb24SDAoEc2xvdBgBIAEoCRINCgVvZmZlchgCIAEoCRI1Cgdjb250ZW50GAMgAygLMiQudGFnbWEuc2xvdC52MS5EZWNpc2lvbi5Db250ZW50RW50cnkSDQoFdG9rZW4YBCABKAkaLgoMQ29udGVudEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQwoXUmVjb3JkU2xvdEV2ZW50c1JlcXVlc3QSKAoGZXZlbnRzGAEgAygLMhgudGFnbWEuc2xvdC52MS5TbG90RXZlbnQiKAoJU2xvdEV2ZW50Eg0KBXRva2VuGAEgASgJEgwKBGtpbmQYAiABKAkiKwoYUmVjb3JkU2xvdEV2ZW50c1Jlc3BvbnNlEg8KB3Jlc3VsdHMYASADKAkiYQoEU2xvdBIMCgRuYW1lGAEgASgJEg0KBXRpdGxlGAIgASgJEgwKBGpzb24YAyABKAkSDAoEeWFtbBgEIAEoCRIQCghyZXZpc2lvbhgFIAEoBBIOCgZvcmlnaW4YBiABKAkiEgoQTGlzdFNsb3RzUmVxdWVzdCI3ChFMaXN0U2xvdHNSZXNwb25zZRIiCgVzbG90cxgBIAMoCzITLnRhZ21hLnNsb3QudjEuU2xvdCIxCg9TYXZlU2xvdFJlcXVlc3QSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCI1ChBTYXZlU2xvdFJlc3BvbnNlEiEKBHNsb3QYASABKAsyEy50YWdtYS5zbG90LnYxLlNsb3QiIQoRRGVsZXRlU2xvdFJlcXVlc3QSDAoEbmFtZRgBIAEoCSInChJEZWxldGVTbG90UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjAKElByZXZpZXdTbG90UmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGpzb24YAiABKAki4AEKE1ByZXZpZXdTbG90UmVzcG9uc2USKQoGb2ZmZXJzGAEgAygLMhkudGFnbWEuc2xvdC52MS5PZmZlckNvdW50EjEKCGhlbGRfb3V0GAIgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEjcKDmRlZmF1bHRfcGVvcGxlGAMgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEhAKCHJlZnVzaW5nGAQgASgEEg0KBXRvdGFsGAUgASgEEhEKCWxvZ19pbmRleBgGIAEoBCK9AQoKT2ZmZXJDb3VudBIMCgRuYW1lGAEgASgJEg4KBmFjdGl2ZRgCIAEoCBIvCgZwZW9wbGUYAyABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISLQoEbG9zdBgEIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIxCghlbGlnaWJsZRgFIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlciJCChNFeHBsYWluU2xvdHNSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRINCgVzbG90cxgCIAMoCRIMCgRqc29uGAMgASgJIlQKFEV4cGxhaW5TbG90c1Jlc3BvbnNlEg0KBW9uZWlkGAEgASgDEi0KBXNsb3RzGAIgAygLMh4udGFnbWEuc2xvdC52MS5TbG90RXhwbGFuYXRpb24ioQEKD1Nsb3RFeHBsYW5hdGlvbhIpCghkZWNpc2lvbhgBIAEoCzIXLnRhZ21hLnNsb3QudjEuRGVjaXNpb24SDQoFdGl0bGUYAiABKAkSDgoGcmVhc29uGAMgASgJEi8KBm9mZmVycxgEIAMoCzIfLnRhZ21hLnNsb3QudjEuT2ZmZXJFeHBsYW5hdGlvbhITCgtwcm9iYWJpbGl0eRgFIAEoASI/ChBPZmZlckV4cGxhbmF0aW9uEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDgoGc3RhdHVzGAMgASgJIlIKFEdldFNsb3RSZXBvcnRSZXF1ZXN0EgwKBG5hbWUYASABKAkSGgoNc2luY2VfdW5peF91cxgCIAEoA0gAiAEBQhAKDl9zaW5jZV91bml4X3VzIpUBChVHZXRTbG90UmVwb3J0UmVzcG9uc2USKgoGb2ZmZXJzGAEgAygLMhoudGFnbWEuc2xvdC52MS5PZmZlclJlcG9ydBIpCgV0b3RhbBgCIAEoCzIaLnRhZ21hLnNsb3QudjEuT2ZmZXJSZXBvcnQSEAoIaGFzX2dvYWwYAyABKAgSEwoLaGFzX3JldmVudWUYBCABKAgi+gIKC09mZmVyUmVwb3J0EgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSLgoFcmVhY2gYAyABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISEwoLaW1wcmVzc2lvbnMYBCABKAQSMAoHY2xpY2tlZBgFIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIOCgZjbGlja3MYBiABKAQSEQoJY29udmVydGVkGAcgASgEEg8KB3JldmVudWUYCCABKAESEAoIY29tcGFyZWQYCSABKAQSEAoIaGVsZF9vdXQYCiABKAQSDwoHdmVyZGljdBgLIAEoCRI6ChVhZGRlZF9jb252ZXJzaW9uX3JhdGUYDCABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZRIyCg1hZGRlZF9yZXZlbnVlGA0gASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRXN0aW1hdGUytAUKC1Nsb3RTZXJ2aWNlEkUKBkRlY2lkZRIcLnRhZ21hLnNsb3QudjEuRGVjaWRlUmVxdWVzdBodLnRhZ21hLnNsb3QudjEuRGVjaWRlUmVzcG9uc2USYwoQUmVjb3JkU2xvdEV2ZW50cxImLnRhZ21hLnNsb3QudjEuUmVjb3JkU2xvdEV2ZW50c1JlcXVlc3QaJy50YWdtYS5zbG90LnYxLlJlY29yZFNsb3RFdmVudHNSZXNwb25zZRJOCglMaXN0U2xvdHMSHy50YWdtYS5zbG90LnYxLkxpc3RTbG90c1JlcXVlc3QaIC50YWdtYS5zbG90LnYxLkxpc3RTbG90c1Jlc3BvbnNlEksKCFNhdmVTbG90Eh4udGFnbWEuc2xvdC52MS5TYXZlU2xvdFJlcXVlc3QaHy50YWdtYS5zbG90LnYxLlNhdmVTbG90UmVzcG9uc2USUQoKRGVsZXRlU2xvdBIgLnRhZ21hLnNsb3QudjEuRGVsZXRlU2xvdFJlcXVlc3QaIS50YWdtYS5zbG90LnYxLkRlbGV0ZVNsb3RSZXNwb25zZRJUCgtQcmV2aWV3U2xvdBIhLnRhZ21hLnNsb3QudjEuUHJldmlld1Nsb3RSZXF1ZXN0GiIudGFnbWEuc2xvdC52MS5QcmV2aWV3U2xvdFJlc3BvbnNlElcKDEV4cGxhaW5TbG90cxIiLnRhZ21hLnNsb3QudjEuRXhwbGFpblNsb3RzUmVxdWVzdBojLnRhZ21hLnNsb3QudjEuRXhwbGFpblNsb3RzUmVzcG9uc2USWgoNR2V0U2xvdFJlcG9ydBIjLnRhZ21hLnNsb3QudjEuR2V0U2xvdFJlcG9ydFJlcXVlc3QaJC50YWdtYS5zbG90LnYxLkdldFNsb3RSZXBvcnRSZXNwb25zZUI7ChFkZXYudGFnbWEuc2xvdC52MVABWiR0YWdtYS5kZXYvcHJvdG8vdGFnbWEvc2xvdC92MTtzbG90djFiBnByb3RvMw", [file_tagma_delivery_v1_delivery_service]);
+  fileDesc("CiB0YWdtYS9zbG90L3YxL3Nsb3Rfc2VydmljZS5wcm90bxINdGFnbWEuc2xvdC52MSIuCg1EZWNpZGVSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRINCgVzbG90cxgCIAMoCSJPCg5EZWNpZGVSZXNwb25zZRIqCglkZWNpc2lvbnMYASADKAsyFy50YWdtYS5zbG90LnYxLkRlY2lzaW9uEhEKCWxvZ19pbmRleBgCIAEoBCKdAQoIRGVjaXNpb24SDAoEc2xvdBgBIAEoCRINCgVvZmZlchgCIAEoCRI1Cgdjb250ZW50GAMgAygLMiQudGFnbWEuc2xvdC52MS5EZWNpc2lvbi5Db250ZW50RW50cnkSDQoFdG9rZW4YBCABKAkaLgoMQ29udGVudEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQwoXUmVjb3JkU2xvdEV2ZW50c1JlcXVlc3QSKAoGZXZlbnRzGAEgAygLMhgudGFnbWEuc2xvdC52MS5TbG90RXZlbnQiKAoJU2xvdEV2ZW50Eg0KBXRva2VuGAEgASgJEgwKBGtpbmQYAiABKAkiKwoYUmVjb3JkU2xvdEV2ZW50c1Jlc3BvbnNlEg8KB3Jlc3VsdHMYASADKAkiYQoEU2xvdBIMCgRuYW1lGAEgASgJEg0KBXRpdGxlGAIgASgJEgwKBGpzb24YAyABKAkSDAoEeWFtbBgEIAEoCRIQCghyZXZpc2lvbhgFIAEoBBIOCgZvcmlnaW4YBiABKAkiEgoQTGlzdFNsb3RzUmVxdWVzdCI3ChFMaXN0U2xvdHNSZXNwb25zZRIiCgVzbG90cxgBIAMoCzITLnRhZ21hLnNsb3QudjEuU2xvdCIxCg9TYXZlU2xvdFJlcXVlc3QSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCI1ChBTYXZlU2xvdFJlc3BvbnNlEiEKBHNsb3QYASABKAsyEy50YWdtYS5zbG90LnYxLlNsb3QiMAoSUHJldmlld1Nsb3RSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEanNvbhgCIAEoCSLgAQoTUHJldmlld1Nsb3RSZXNwb25zZRIpCgZvZmZlcnMYASADKAsyGS50YWdtYS5zbG90LnYxLk9mZmVyQ291bnQSMQoIaGVsZF9vdXQYAiABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISNwoOZGVmYXVsdF9wZW9wbGUYAyABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISEAoIcmVmdXNpbmcYBCABKAQSDQoFdG90YWwYBSABKAQSEQoJbG9nX2luZGV4GAYgASgEIr0BCgpPZmZlckNvdW50EgwKBG5hbWUYASABKAkSDgoGYWN0aXZlGAIgASgIEi8KBnBlb3BsZRgDIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchItCgRsb3N0GAQgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEjEKCGVsaWdpYmxlGAUgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyIkIKE0V4cGxhaW5TbG90c1JlcXVlc3QSDgoGcGVyc29uGAEgASgJEg0KBXNsb3RzGAIgAygJEgwKBGpzb24YAyABKAkiVAoURXhwbGFpblNsb3RzUmVzcG9uc2USDQoFb25laWQYASABKAMSLQoFc2xvdHMYAiADKAsyHi50YWdtYS5zbG90LnYxLlNsb3RFeHBsYW5hdGlvbiKhAQoPU2xvdEV4cGxhbmF0aW9uEikKCGRlY2lzaW9uGAEgASgLMhcudGFnbWEuc2xvdC52MS5EZWNpc2lvbhINCgV0aXRsZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSLwoGb2ZmZXJzGAQgAygLMh8udGFnbWEuc2xvdC52MS5PZmZlckV4cGxhbmF0aW9uEhMKC3Byb2JhYmlsaXR5GAUgASgBIj8KEE9mZmVyRXhwbGFuYXRpb24SDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzdGF0dXMYAyABKAkiUgoUR2V0U2xvdFJlcG9ydFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIaCg1zaW5jZV91bml4X3VzGAIgASgDSACIAQFCEAoOX3NpbmNlX3VuaXhfdXMilQEKFUdldFNsb3RSZXBvcnRSZXNwb25zZRIqCgZvZmZlcnMYASADKAsyGi50YWdtYS5zbG90LnYxLk9mZmVyUmVwb3J0EikKBXRvdGFsGAIgASgLMhoudGFnbWEuc2xvdC52MS5PZmZlclJlcG9ydBIQCghoYXNfZ29hbBgDIAEoCBITCgtoYXNfcmV2ZW51ZRgEIAEoCCL6AgoLT2ZmZXJSZXBvcnQSDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIuCgVyZWFjaBgDIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchITCgtpbXByZXNzaW9ucxgEIAEoBBIwCgdjbGlja2VkGAUgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEg4KBmNsaWNrcxgGIAEoBBIRCgljb252ZXJ0ZWQYByABKAQSDwoHcmV2ZW51ZRgIIAEoARIQCghjb21wYXJlZBgJIAEoBBIQCghoZWxkX291dBgKIAEoBBIPCgd2ZXJkaWN0GAsgASgJEjoKFWFkZGVkX2NvbnZlcnNpb25fcmF0ZRgMIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkVzdGltYXRlEjIKDWFkZGVkX3JldmVudWUYDSABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZTLhBAoLU2xvdFNlcnZpY2USRQoGRGVjaWRlEhwudGFnbWEuc2xvdC52MS5EZWNpZGVSZXF1ZXN0Gh0udGFnbWEuc2xvdC52MS5EZWNpZGVSZXNwb25zZRJjChBSZWNvcmRTbG90RXZlbnRzEiYudGFnbWEuc2xvdC52MS5SZWNvcmRTbG90RXZlbnRzUmVxdWVzdBonLnRhZ21hLnNsb3QudjEuUmVjb3JkU2xvdEV2ZW50c1Jlc3BvbnNlEk4KCUxpc3RTbG90cxIfLnRhZ21hLnNsb3QudjEuTGlzdFNsb3RzUmVxdWVzdBogLnRhZ21hLnNsb3QudjEuTGlzdFNsb3RzUmVzcG9uc2USSwoIU2F2ZVNsb3QSHi50YWdtYS5zbG90LnYxLlNhdmVTbG90UmVxdWVzdBofLnRhZ21hLnNsb3QudjEuU2F2ZVNsb3RSZXNwb25zZRJUCgtQcmV2aWV3U2xvdBIhLnRhZ21hLnNsb3QudjEuUHJldmlld1Nsb3RSZXF1ZXN0GiIudGFnbWEuc2xvdC52MS5QcmV2aWV3U2xvdFJlc3BvbnNlElcKDEV4cGxhaW5TbG90cxIiLnRhZ21hLnNsb3QudjEuRXhwbGFpblNsb3RzUmVxdWVzdBojLnRhZ21hLnNsb3QudjEuRXhwbGFpblNsb3RzUmVzcG9uc2USWgoNR2V0U2xvdFJlcG9ydBIjLnRhZ21hLnNsb3QudjEuR2V0U2xvdFJlcG9ydFJlcXVlc3QaJC50YWdtYS5zbG90LnYxLkdldFNsb3RSZXBvcnRSZXNwb25zZUI7ChFkZXYudGFnbWEuc2xvdC52MVABWiR0YWdtYS5kZXYvcHJvdG8vdGFnbWEvc2xvdC92MTtzbG90djFiBnByb3RvMw", [file_tagma_delivery_v1_delivery_service]);
 
 /**
  * @generated from message tagma.slot.v1.DecideRequest
@@ -322,44 +322,6 @@ export const SaveSlotResponseSchema: GenMessage<SaveSlotResponse> = /*@__PURE__*
   messageDesc(file_tagma_slot_v1_slot_service, 10);
 
 /**
- * @generated from message tagma.slot.v1.DeleteSlotRequest
- */
-export type DeleteSlotRequest = Message<"tagma.slot.v1.DeleteSlotRequest"> & {
-  /**
-   * Name of the slot. Required.
-   *
-   * @generated from field: string name = 1;
-   */
-  name: string;
-};
-
-/**
- * Describes the message tagma.slot.v1.DeleteSlotRequest.
- * Use `create(DeleteSlotRequestSchema)` to create a new message.
- */
-export const DeleteSlotRequestSchema: GenMessage<DeleteSlotRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 11);
-
-/**
- * @generated from message tagma.slot.v1.DeleteSlotResponse
- */
-export type DeleteSlotResponse = Message<"tagma.slot.v1.DeleteSlotResponse"> & {
-  /**
-   * Log index of the deletion.
-   *
-   * @generated from field: uint64 log_index = 1;
-   */
-  logIndex: bigint;
-};
-
-/**
- * Describes the message tagma.slot.v1.DeleteSlotResponse.
- * Use `create(DeleteSlotResponseSchema)` to create a new message.
- */
-export const DeleteSlotResponseSchema: GenMessage<DeleteSlotResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 12);
-
-/**
  * @generated from message tagma.slot.v1.PreviewSlotRequest
  */
 export type PreviewSlotRequest = Message<"tagma.slot.v1.PreviewSlotRequest"> & {
@@ -383,7 +345,7 @@ export type PreviewSlotRequest = Message<"tagma.slot.v1.PreviewSlotRequest"> & {
  * Use `create(PreviewSlotRequestSchema)` to create a new message.
  */
 export const PreviewSlotRequestSchema: GenMessage<PreviewSlotRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 13);
+  messageDesc(file_tagma_slot_v1_slot_service, 11);
 
 /**
  * @generated from message tagma.slot.v1.PreviewSlotResponse
@@ -439,7 +401,7 @@ export type PreviewSlotResponse = Message<"tagma.slot.v1.PreviewSlotResponse"> &
  * Use `create(PreviewSlotResponseSchema)` to create a new message.
  */
 export const PreviewSlotResponseSchema: GenMessage<PreviewSlotResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 14);
+  messageDesc(file_tagma_slot_v1_slot_service, 12);
 
 /**
  * Who would get an offer.
@@ -488,7 +450,7 @@ export type OfferCount = Message<"tagma.slot.v1.OfferCount"> & {
  * Use `create(OfferCountSchema)` to create a new message.
  */
 export const OfferCountSchema: GenMessage<OfferCount> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 15);
+  messageDesc(file_tagma_slot_v1_slot_service, 13);
 
 /**
  * @generated from message tagma.slot.v1.ExplainSlotsRequest
@@ -521,7 +483,7 @@ export type ExplainSlotsRequest = Message<"tagma.slot.v1.ExplainSlotsRequest"> &
  * Use `create(ExplainSlotsRequestSchema)` to create a new message.
  */
 export const ExplainSlotsRequestSchema: GenMessage<ExplainSlotsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 16);
+  messageDesc(file_tagma_slot_v1_slot_service, 14);
 
 /**
  * @generated from message tagma.slot.v1.ExplainSlotsResponse
@@ -547,7 +509,7 @@ export type ExplainSlotsResponse = Message<"tagma.slot.v1.ExplainSlotsResponse">
  * Use `create(ExplainSlotsResponseSchema)` to create a new message.
  */
 export const ExplainSlotsResponseSchema: GenMessage<ExplainSlotsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 17);
+  messageDesc(file_tagma_slot_v1_slot_service, 15);
 
 /**
  * What a person would see in one slot, and why.
@@ -600,7 +562,7 @@ export type SlotExplanation = Message<"tagma.slot.v1.SlotExplanation"> & {
  * Use `create(SlotExplanationSchema)` to create a new message.
  */
 export const SlotExplanationSchema: GenMessage<SlotExplanation> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 18);
+  messageDesc(file_tagma_slot_v1_slot_service, 16);
 
 /**
  * Why a person gets an offer or not.
@@ -637,7 +599,7 @@ export type OfferExplanation = Message<"tagma.slot.v1.OfferExplanation"> & {
  * Use `create(OfferExplanationSchema)` to create a new message.
  */
 export const OfferExplanationSchema: GenMessage<OfferExplanation> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 19);
+  messageDesc(file_tagma_slot_v1_slot_service, 17);
 
 /**
  * @generated from message tagma.slot.v1.GetSlotReportRequest
@@ -664,7 +626,7 @@ export type GetSlotReportRequest = Message<"tagma.slot.v1.GetSlotReportRequest">
  * Use `create(GetSlotReportRequestSchema)` to create a new message.
  */
 export const GetSlotReportRequestSchema: GenMessage<GetSlotReportRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 20);
+  messageDesc(file_tagma_slot_v1_slot_service, 18);
 
 /**
  * @generated from message tagma.slot.v1.GetSlotReportResponse
@@ -704,7 +666,7 @@ export type GetSlotReportResponse = Message<"tagma.slot.v1.GetSlotReportResponse
  * Use `create(GetSlotReportResponseSchema)` to create a new message.
  */
 export const GetSlotReportResponseSchema: GenMessage<GetSlotReportResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 21);
+  messageDesc(file_tagma_slot_v1_slot_service, 19);
 
 /**
  * The results of an offer.
@@ -816,7 +778,7 @@ export type OfferReport = Message<"tagma.slot.v1.OfferReport"> & {
  * Use `create(OfferReportSchema)` to create a new message.
  */
 export const OfferReportSchema: GenMessage<OfferReport> = /*@__PURE__*/
-  messageDesc(file_tagma_slot_v1_slot_service, 22);
+  messageDesc(file_tagma_slot_v1_slot_service, 20);
 
 /**
  * Chooses offers, records their impressions and clicks, and manages the `slot:` documents. A slot
@@ -866,16 +828,6 @@ export const SlotService: GenService<{
     methodKind: "unary";
     input: typeof SaveSlotRequestSchema;
     output: typeof SaveSlotResponseSchema;
-  },
-  /**
-   * Deletes a slot. Its outcome rows stay.
-   *
-   * @generated from rpc tagma.slot.v1.SlotService.DeleteSlot
-   */
-  deleteSlot: {
-    methodKind: "unary";
-    input: typeof DeleteSlotRequestSchema;
-    output: typeof DeleteSlotResponseSchema;
   },
   /**
    * Counts the people who would get each offer of a saved or draft slot now.
