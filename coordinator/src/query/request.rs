@@ -118,6 +118,7 @@ mod tests {
             reused: None,
             live: (version == 2).then(LiveDependencies::default),
             model_inputs: Vec::new(),
+            past_day: None,
         };
         let tag = TagState {
             versions: [published(1, 5), published(2, 8)].into_iter().collect(),

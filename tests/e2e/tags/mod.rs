@@ -1,6 +1,7 @@
 //! Tags that look after themselves: nothing wrong is published, nothing due is left out.
 
 mod cancel;
+mod days;
 mod deletion;
 mod dialect;
 mod gate;

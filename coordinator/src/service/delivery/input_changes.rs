@@ -328,7 +328,7 @@ fn cause_since(
 }
 
 fn tag_cause(tag: &TagState, since: LogIndex) -> Option<WaveCause> {
-    let is_new = |version: &&Published| version.index > since;
+    let is_new = |version: &&Published| version.index > since && !version.is_backfill();
     let mut new = tag.versions.iter().filter(is_new);
     if new.clone().any(|version| version.rolled_back_to.is_some()) {
         return Some(WaveCause::Rollback);

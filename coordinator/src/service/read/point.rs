@@ -8,15 +8,15 @@ use std::{
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::{Catalog, DataObject},
+    catalog::{Catalog, DataObject, DayVersion, PastDay},
     job::ShardPlan,
-    schema::TableSchema,
+    schema::{Name, TableSchema},
     segment::{
         BindError, Bound, Expr, RowScope, Scope, TagSlot, Warning, bind_within, nearest, parse,
         print,
     },
 };
-use tagma_tag_health::is_coverage_query;
+use tagma_tag_health::{depends_on_time, is_coverage_query};
 
 use super::{
     event_notices::event_warnings, raw_sums::sums_in_plan, table_problems::add_table_warnings,
@@ -113,7 +113,29 @@ impl ReadPoint {
         let mut point = Self::at(context, &view, (index, as_of), zone);
         point.without_identifiers = context.view_without_identifiers(&view).await;
         point.is_present = read.index.is_none();
+        if read.as_of.is_some() {
+            point.select_day(context).await;
+        }
         Ok(point.in_zone(read.zone.as_deref().unwrap_or(zone).to_owned()))
+    }
+
+    /// Reads the tag versions of the day of `as_of`, if that day had ended at the index. The clock
+    /// alone must not decide that, or a repeated read would get another result after midnight.
+    async fn select_day(&mut self, context: &Context) {
+        let now = AsOf(now_micros());
+        let now = self
+            .whole
+            .commit_time(self.index)
+            .map_or(now, |time| time.min(now));
+        let Some(day) = self.whole.past_day(self.as_of, now) else {
+            return;
+        };
+        let versions = versions_on(context, &self.whole, self.index, day).await;
+        if !versions.is_empty() {
+            Arc::make_mut(&mut self.whole).select_versions(&versions);
+            Arc::make_mut(&mut self.catalog).select_versions(&versions);
+            self.is_present = false;
+        }
     }
 
     /// The snapshot at an index that the caller knows to be readable, in the cluster's time zone.
@@ -175,10 +197,17 @@ impl ReadPoint {
         });
         let bound = bind_within(exprs, row_scope.as_ref(), self.as_of, &self.zone);
         let mut bound = bound.map_err(|error| refused(&error))?;
+        self.require_day(&bound.tags)?;
         for source in &mut bound.rows.sources {
             self.reset_unranked_scope(&mut source.table);
         }
         Ok(bound)
+    }
+
+    /// Checks that none of `tags` lacks a version only because of the selected day.
+    fn require_day(&self, tags: &[TagSlot]) -> Result<()> {
+        let unread = tags.iter().filter(|slot| slot.version.is_none());
+        self.catalog.require_day(unread.map(|slot| &slot.name))
     }
 
     /// Makes a planned or outdated schema use keys per person, unless the stored table has the same
@@ -284,11 +313,16 @@ impl ReadPoint {
             })
         });
         let tags: Vec<TagSlot> = tags.collect::<Result<_>>()?;
-        Ok(self.add_slots(bound, &tags))
+        self.add_slots(bound, &tags)
     }
 
     /// As [`Self::add_tags`], for tags that were already found in [`Self::catalog`].
-    pub(in crate::service) fn add_slots(&self, bound: &mut Bound, tags: &[TagSlot]) -> Vec<u32> {
+    pub(in crate::service) fn add_slots(
+        &self,
+        bound: &mut Bound,
+        tags: &[TagSlot],
+    ) -> Result<Vec<u32>> {
+        self.require_day(tags)?;
         let mut positions = HashMap::with_capacity(bound.tags.len() + tags.len());
         positions.extend(bound.tags.iter().zip(0..));
         let mut added = Vec::with_capacity(tags.len());
@@ -302,8 +336,26 @@ impl ReadPoint {
         if !tags.is_empty() {
             self.note_shown(bound);
         }
-        slots
+        Ok(slots)
     }
+}
+
+/// [`Catalog::versions_on`], where a tag that does not depend on the time lacks no day: a run for
+/// it would give the current values.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn versions_on(
+    context: &Context,
+    whole: &Catalog,
+    index: LogIndex,
+    day: PastDay,
+) -> Vec<(Name, DayVersion)> {
+    let is_missing = |version: &DayVersion| matches!(version, DayVersion::Missing(_));
+    let mut versions = whole.versions_on(index, day);
+    if versions.iter().any(|(_, version)| is_missing(version)) {
+        let lineage = context.lineage_of(whole).await;
+        versions.retain(|(tag, one)| !is_missing(one) || depends_on_time(whole, &lineage, tag));
+    }
+    versions
 }
 
 pub(super) fn shard_plan(bound: &Bound) -> ShardPlan {

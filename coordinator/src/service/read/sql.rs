@@ -133,6 +133,8 @@ impl SqlService {
         let limit = query.time_max.unwrap_or(Duration::MAX);
         let asked = (query.sql.as_str(), point.zone.as_str(), None);
         let (answer, summary) = seen.ask_with_summary(&self.context, asked, limit).await?;
+        let tags = tags_in(&point, &summary);
+        point.catalog.require_day(&tags)?;
         if seen.reads_identifiers(&summary) {
             self.context.caller.note_reveal();
         }
@@ -141,7 +143,7 @@ impl SqlService {
         self.context.caller.note("tables", tables.join(","));
         warnings.extend(answer.warnings.into_iter().map(Message::from));
         check_amounts(&self.context, &point, &amounts_in_sql(&point, &summary)).await?;
-        for notice in self.notices(&point, &query.sql, &summary).await {
+        for notice in self.notices(&point, &query.sql, &summary, &tags).await {
             if !warnings.contains(&notice) {
                 warnings.push(notice);
             }
@@ -179,22 +181,21 @@ impl SqlService {
 
     /// The warnings about what a query or its tags read: business events, table problems, stale
     /// tags, unparsed values, sums that ignore a status, omitted guests and lost rows.
-    async fn notices(&self, point: &ReadPoint, sql: &str, summary: &SqlSummary) -> Vec<Message> {
+    async fn notices(
+        &self,
+        point: &ReadPoint,
+        sql: &str,
+        summary: &SqlSummary,
+        tags: &[Name],
+    ) -> Vec<Message> {
         let mut events = BTreeSet::new();
         for table in &summary.tables {
             let view = point.catalog.event_view_at(table.as_str(), point.index);
             events.extend(view.map(|(event, _)| event.name.clone()));
         }
-        let reads_all = summary.reads_unnamed_columns && summary.may_read(PEOPLE);
-        let mut tags = Vec::new();
-        for tag in point.catalog.tag_names_at(point.index) {
-            if reads_all || summary.names_tag(tag) {
-                tags.push(tag.clone());
-            }
-        }
-        let mut warnings = event_warnings(&self.context, point, &events, &tags).await;
+        let mut warnings = event_warnings(&self.context, point, &events, tags).await;
         add_table_warnings(point, &summary.tables, &mut warnings);
-        warnings.extend(point.stale_tags(&self.context, &tags).await);
+        warnings.extend(point.stale_tags(&self.context, tags).await);
         for name in &summary.tables {
             if let Some(table) = point.catalog.table_at(name.as_str(), point.index) {
                 warnings
@@ -336,6 +337,16 @@ fn omitted_guests(point: &ReadPoint, summary: &SqlSummary) -> Vec<Warning> {
 
 fn rejected(error: guard::Error) -> Error {
     Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
+}
+
+/// The tags that a query names, or all if it selects every column of `people`.
+fn tags_in(point: &ReadPoint, summary: &SqlSummary) -> Vec<Name> {
+    let reads_all = summary.reads_unnamed_columns && summary.may_read(PEOPLE);
+    let tags = point.catalog.tag_names_at(point.index).into_iter();
+    Vec::from_iter(
+        tags.filter(|tag| reads_all || summary.names_tag(tag))
+            .cloned(),
+    )
 }
 
 /// Limits a stream to its first `rows_max` rows, and sets `cut` on the last batch if it had more.

@@ -233,6 +233,7 @@ impl Run<'_> {
         let Some(state) = self.catalog.tags.get_mut(&tag.name) else {
             return;
         };
+        state.day_version = None;
         let last = state.versions.last().map_or(0, |last| last.version.0);
         state.versions.push_back(Published {
             version: TagVersion(last + 1),
@@ -249,6 +250,7 @@ impl Run<'_> {
             reused: None,
             live: None,
             model_inputs: Vec::new(),
+            past_day: None,
         });
     }
 
@@ -257,6 +259,10 @@ impl Run<'_> {
     fn snapshot_for(&self, tag: &TagDefinition) -> NodeSnapshot {
         let (context, seen) = (self.context.acting_for(Arc::default()), &self.seen);
         let mut catalog = self.catalog.clone();
+        // A model selects the rows before its day by itself, and stores the tables that it reads.
+        if tag.model().is_some() {
+            catalog.limit_rows(None);
+        }
         let filtered = self.spec.filtered_tables.get(&tag.name);
         if let Some(filter) = filtered.and_then(|table| table.outcome_filter.as_ref()) {
             catalog.filter_outcomes(filter);

@@ -4,6 +4,7 @@
 
 pub(super) mod active_runs;
 mod checks;
+mod days;
 mod deletion;
 mod due;
 mod finalize;

@@ -1,10 +1,11 @@
-//! What a run reports about the business events and the widened columns that its tags read.
+//! What a run reports about its backfills, and the business events and columns that its tags read.
 
 use std::collections::BTreeSet;
 
 use tagma_core::{
     Message, ToMessage, message,
     schema::{ColumnType, Name, TagKind},
+    time::print_date,
 };
 
 use super::{PublishedVersion, TagService};
@@ -36,8 +37,22 @@ impl TagService {
             .iter()
             .map(ToMessage::to_message)
             .chain(rounding)
+            .chain(backfill_notice(versions))
             .collect()
     }
+}
+
+/// Says how many of one run's `versions` have not become current.
+fn backfill_notice(versions: &[PublishedVersion]) -> Option<Message> {
+    let mut published = versions.iter().map(|one| &one.published);
+    let count = published.clone().filter(|one| one.is_backfill()).count();
+    let day = published.find(|one| one.is_backfill())?.past_day?.day;
+    Some(message!(
+        "run_is_backfill",
+        "tags that keep the values of a later day: {count}. Read the new ones with --as-of {day}",
+        count,
+        day = print_date(day.date)
+    ))
 }
 
 /// Selects by the names of a tag, a table and a column.

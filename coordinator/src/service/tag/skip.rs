@@ -40,6 +40,7 @@ impl ChangeDetector<'_> {
             };
             let changes = &self.catalog.input_changes;
             if changes.any_after(version.source_index, &self.tables(tag, reads))
+                || self.catalog.has_selected_version(tag.name.as_str())
                 || self.is_failing(&tag.name)
                 || reads.tags.iter().any(|input| self.is_failing(input))
             {

@@ -8,8 +8,8 @@ use std::{
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, ShardId,
     catalog::{
-        Catalog, Command, FailedTag, FailureReason, JobId, ObjectRef, PublishTags, PublishedTag,
-        TagFailure, codec,
+        Catalog, Command, FailedTag, FailureReason, JobId, ObjectRef, OpenPastJob, PublishTags,
+        PublishedTag, TagFailure, codec,
     },
     job::{
         RulePlan, ShardJobResult, TagInputs, TagJobSpec, TagManifest, TagManifestEntry, TagStats,
@@ -27,6 +27,7 @@ use super::{
     PublishedVersion, TagService,
     active_runs::{ActiveRuns, Running},
     checks::{LiveVersion, PublicationChecks, add_agreed_deciles},
+    days::{read_by_job, require_inputs},
     finalize::settle,
     global::given_tags,
     inputs::{RunReads, filter_outcomes, job_spec, resolve_forms, run_reads},
@@ -121,10 +122,14 @@ impl TagService {
         } else {
             Some(self.follow_refreshes(&tags).await)
         };
-        let as_of = requested_as_of.unwrap_or_else(|| AsOf(now_micros()));
-        let command = Command::OpenJob {
-            tags,
-            as_of: as_of.0,
+        let now = AsOf(now_micros());
+        let as_of = requested_as_of.unwrap_or(now);
+        let command = match view.whole().past_day(as_of, now) {
+            Some(day) => Command::OpenPastJob(OpenPastJob { tags, as_of, day }),
+            None => Command::OpenJob {
+                tags,
+                as_of: as_of.0,
+            },
         };
         let may_skip = names.is_empty() && !force;
         let mut run = self.open(command, as_of, may_skip).await?;
@@ -155,11 +160,10 @@ impl TagService {
         // Remove erased people's values first, or the run would copy them or compute from them.
         super::purge::drop_values_of_former_holders(&self.context).await?;
         let catalog = self.context.catalog();
-        let tags = catalog
-            .jobs
-            .get(&job)
-            .map(|open| open.tags.clone())
-            .unwrap_or_default();
+        let (catalog, tags) = match catalog.jobs.get(&job) {
+            Some(open) => read_by_job(&self.context, Arc::clone(&catalog), open).await,
+            None => (catalog, Vec::new()),
+        };
         Ok(OpenRun {
             job,
             index: opened.index,
@@ -343,6 +347,7 @@ impl TagService {
         let labels = self.context.outcome_labels(&run.catalog).await;
         filter_outcomes(&mut spec, &run.catalog, &labels);
         let reads = run_reads(&self.context.sql, &spec).await?;
+        require_inputs(&run.catalog, &spec.tags, &reads)?;
         let detector = ChangeDetector {
             catalog: &run.catalog,
             index: run.index,
@@ -490,6 +495,7 @@ impl OpenRun {
             index: LogIndex::ZERO,
             job: self.job,
             as_of: self.as_of,
+            is_backfill: false,
             reason: FailureReason::Error(
                 message!("tag_deleted_in_run", "the tag was deleted during the run")
                     .to_stored(catalog.level),

@@ -1,6 +1,6 @@
 //! Lists tags, shows their version history, and rolls them back.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, Message, TagVersion,
@@ -121,7 +121,7 @@ impl TagService {
         *self.context.served.watch().borrow()
     }
 
-    /// A tag and its retained versions, newest first.
+    /// A tag and its retained versions, newest first, followed by its backfills.
     ///
     /// # Errors
     /// NotFound for an unknown tag, Corrupt if a manifest is, Unavailable without recent contact
@@ -134,12 +134,15 @@ impl TagService {
             .ok_or_else(|| Error::new(ErrorKind::NotFound, Message::unknown("tag", &name)))?;
         self.add_derived(std::slice::from_mut(&mut tag)).await;
         let state = catalog.tags.get(name.as_str()).cloned().unwrap_or_default();
-        let kept: Vec<Published> = state.versions_at(catalog.applied).cloned().collect();
+        let mut backfills = Vec::from_iter(state.backfills_at(catalog.applied));
+        backfills.sort_by_key(|one| Reverse(one.version));
+        backfills.dedup_by_key(|one| one.version);
+        let kept = Vec::from_iter(state.versions_at(catalog.applied).rev().chain(backfills));
         let mut versions = Vec::with_capacity(kept.len());
-        for published in kept.into_iter().rev() {
+        for published in kept {
             // A reader per version: each manifest lists all tags of its run.
             let mut manifests = ManifestReader::new(&self.context.store);
-            let mut version = manifests.version(&self.context, &published).await?;
+            let mut version = manifests.version(&self.context, published).await?;
             if !self.context.caller.sees_statistics() {
                 (version.stats, version.population) = Default::default();
             }

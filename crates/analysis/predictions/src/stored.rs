@@ -191,7 +191,12 @@ pub(crate) fn versions<'h>(
             Message::unknown("tag", &tag),
         ));
     };
-    let mut found = Vec::from_iter(state.versions_at(index).rev());
+    let mut found = Vec::from_iter(
+        state
+            .versions_at(index)
+            .rev()
+            .chain(state.backfills_at(index)),
+    );
     if let Some(version) = wanted {
         found.retain(|one| one.version == version);
         if found.is_empty() {

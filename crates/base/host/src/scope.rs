@@ -3,7 +3,7 @@
 use tagma_core::{
     LogIndex, TagVersion,
     business_event::{BusinessEvent, Metric},
-    catalog::Catalog,
+    catalog::{Catalog, backfill_number},
     schema::{TableSchema, TagDefinition},
     segment::{SavedSegment, Scope, TagSlot, VersionChoice, VersionLookup},
 };
@@ -31,9 +31,9 @@ impl<'a> CatalogScope<'a> {
         }
     }
 
-    /// The names for a row scope, which an old index must not widen: saved segments, business
-    /// events and metrics are as they are defined now, and a tag without a published version, whose
-    /// negation is everybody, is unknown.
+    /// The names for a row scope, which an old index or day must not widen: saved segments,
+    /// business events and metrics are as they are defined now, tags have their newest version, and
+    /// a tag without one, whose negation is everybody, is unknown.
     pub fn for_row_scope(self) -> Self {
         Self {
             is_row_scope: true,
@@ -66,9 +66,13 @@ impl<'a> CatalogScope<'a> {
 impl Scope for CatalogScope<'_> {
     fn tag(&self, name: &str) -> Option<TagSlot> {
         let definition = self.catalog.tag_called(name, self.index)?;
-        let version = self
-            .catalog
-            .version_at(definition.name.as_str(), self.index);
+        let version = if self.is_row_scope {
+            self.catalog
+                .newest_version(definition.name.as_str(), self.index)
+        } else {
+            self.catalog
+                .version_at(definition.name.as_str(), self.index)
+        };
         if self.is_row_scope && version.is_none() {
             return None;
         }
@@ -86,17 +90,23 @@ impl Scope for CatalogScope<'_> {
     }
 
     fn tag_version(&self, newest: &TagSlot, choice: VersionChoice) -> VersionLookup {
-        let version = match choice.resolve(newest.version) {
+        let tag = self.catalog.tags.get(&newest.name);
+        let numbered = |number| tag?.numbered(number, self.index);
+        let past = newest.version.and_then(|number| numbered(number)?.past_day);
+        let resolved = match (choice, past) {
+            // The versions before a backfill are those of the days before it.
+            (VersionChoice::Back(days), Some(past)) if past.is_backfill => {
+                Some(backfill_number(past.day.date - days as i32))
+            }
+            _ => choice.resolve(newest.version),
+        };
+        let version = match resolved {
             Some(version) => version,
             // The negation of a condition on it would be all people.
             None if self.is_row_scope => return VersionLookup::Missing(TagVersion(0)),
             None => return VersionLookup::BeforeFirst,
         };
-        let tag = self.catalog.tags.get(&newest.name);
-        match tag.and_then(|tag| {
-            tag.versions_at(self.index)
-                .find(|one| one.version == version)
-        }) {
+        match numbered(version) {
             Some(published) => VersionLookup::Found(TagSlot {
                 name: newest.name.clone(),
                 kind: published.definition.kind,

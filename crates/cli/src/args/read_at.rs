@@ -19,7 +19,8 @@ pub(crate) struct ReadAtArgs {
     /// Value of now(): 2026-01-31, 2026-01-31 08:00 or 2026-01-31T00:00:00Z
     ///
     /// A time without a UTC offset is interpreted in --timezone, or else in the cluster's time
-    /// zone. The default is the time of the request, or the commit time of --at.
+    /// zone. The default is the time of the request, or the commit time of --at. For a past day,
+    /// tags have their values of that day.
     #[arg(long, value_name = "T")]
     as_of: Option<InstantArg>,
     /// Wait until this log index is readable

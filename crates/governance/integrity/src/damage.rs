@@ -99,7 +99,12 @@ impl Damage {
         let mut last = LogIndex::ZERO;
         for version in self.versions(catalog) {
             let tag = catalog.tags.get(&version.definition.name)?;
-            let next = tag.versions.iter().find(|one| one.index > version.index);
+            if version.is_backfill() {
+                last = last.max(version.index);
+                continue;
+            }
+            let is_next = |one: &&Published| one.index > version.index && !one.is_backfill();
+            let next = tag.versions.iter().find(is_next);
             let deleted = tag
                 .definitions
                 .current()

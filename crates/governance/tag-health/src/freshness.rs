@@ -109,7 +109,7 @@ impl<'a> Freshness<'a> {
         now: i64,
         tags: &mut dyn Iterator<Item = &Name>,
     ) -> Self {
-        let running = catalog.jobs.values().flat_map(|job| &job.tags);
+        let running = catalog.running_tags();
         let mut freshness = Self {
             graph,
             catalog,
@@ -287,13 +287,16 @@ impl<'a> Freshness<'a> {
             RefreshRole::Implicit => catalog.commit_time(since).max(Some(run.as_of)),
             RefreshRole::None | RefreshRole::Follows => None,
         };
+        // The run for a past day has omitted the later rows.
+        let version = catalog.version_at(tag.name.as_str(), catalog.applied);
+        let is_dated = node.reads_clock || version.is_some_and(|one| one.past_day.is_some());
         Changes {
             definition: segments.chain(lists).chain(own).chain(events).max(),
             events: events.is_some(),
             data: (data > since).then_some(data),
             input: newer().next().is_some(),
             refreshed_input: newer().any(|input| self.graph.is_automatic(input)),
-            date: node.reads_clock && day.is_some_and(|day| self.is_earlier_day(tag, day)),
+            date: is_dated && day.is_some_and(|day| self.is_earlier_day(tag, day)),
         }
     }
 

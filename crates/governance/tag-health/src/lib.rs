@@ -45,7 +45,7 @@ pub use self::most_used::most_used_tags;
 pub use self::new_tags::{repeated_definitions, repeated_values};
 pub use self::open_lineage::open_lineage;
 pub use self::refresh::{Coverage, RefreshPlanner};
-pub use self::refresh_graph::RefreshGraph;
+pub use self::refresh_graph::{RefreshGraph, depends_on_time};
 pub use self::report::{HealthReport, TagHealth, TagHealthState, health_report, store_tag_health};
 pub use self::usage::{UsageCounter, is_coverage_query};
 

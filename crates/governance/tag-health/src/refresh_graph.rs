@@ -158,6 +158,11 @@ impl RefreshGraph {
         }
     }
 
+    /// Whether a tag reads its own values, other than through another tag.
+    pub fn reads_itself(&self, tag: &Name) -> bool {
+        self.nodes.get(tag).is_some_and(|node| node.reads_itself)
+    }
+
     /// Whether a tag reads its own values, directly or through other tags.
     fn is_recursive(&self, tag: &Name) -> bool {
         let mut seen = BTreeSet::new();
@@ -297,6 +302,32 @@ impl TagNode {
         }
         node
     }
+}
+
+/// Whether a run of `tag` for a past day can give other values than a run for today: it reads the
+/// clock, rows with a time or its own values, directly or through other tags.
+pub fn depends_on_time(catalog: &Catalog, lineage: &Lineage, tag: &Name) -> bool {
+    let has_time = |name: &Name| {
+        let table = catalog.table_at(name.as_str(), catalog.applied);
+        table.is_some_and(|table| table.stored_tables().iter().any(|one| one.time.is_some()))
+    };
+    let mut seen = BTreeSet::new();
+    let mut open = vec![tag.clone()];
+    while let Some(name) = open.pop() {
+        let Some(tag) = catalog.tag_at(name.as_str(), catalog.applied) else {
+            continue;
+        };
+        let node = TagNode::new(catalog, lineage, tag);
+        if node.reads_clock || node.reads_itself || node.tables.iter().any(has_time) {
+            return true;
+        }
+        open.extend(
+            node.tags
+                .into_iter()
+                .filter(|input| seen.insert(input.clone())),
+        );
+    }
+    false
 }
 
 /// Two built-in tables have rows for a person who has none in any other table.

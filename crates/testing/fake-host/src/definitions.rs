@@ -58,6 +58,7 @@ impl FakeNode {
             reused: None,
             live: None,
             model_inputs: Vec::new(),
+            past_day: None,
         });
         tag.versions.back_mut().expect("just added")
     }

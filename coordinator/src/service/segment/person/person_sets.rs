@@ -72,7 +72,7 @@ impl PersonSetQuery {
         // Skip the check for mixed currencies, so that a low-latency read does not wait for its
         // search.
         bound.rows.amounts.clear();
-        let slots = point.add_slots(&mut bound, tags);
+        let slots = point.add_slots(&mut bound, tags)?;
         let slots = slots.into_iter().map(|slot| slot as usize).collect();
         let mut question = selections::question(context, point, &bound).await;
         if question.as_ref().is_err_and(is_of_a_set) {

@@ -225,7 +225,7 @@ impl ProfileService {
 /// The slot and the profile entry, still without a value, of a tag that exists at the snapshot.
 pub(super) fn shown_tag(point: &ReadPoint, state: &TagState) -> Option<(TagSlot, TagOfPerson)> {
     let definition = state.definitions.at(point.index)?;
-    let version = state.versions_at(point.index).next_back();
+    let version = state.read_at(point.index);
     let slot = TagSlot {
         name: definition.name.clone(),
         kind: version.map_or(definition.kind, |published| published.definition.kind),

@@ -193,7 +193,7 @@ impl<'a> PageReader<'a> {
     ) -> Result<Self> {
         let sources = ContactSources::of(point);
         let mut bound = point.bind_saved(&[&terms.candidates(&sources.tag_names())])?;
-        let mut slots = point.add_slots(&mut bound, &sources.name_tags);
+        let mut slots = point.add_slots(&mut bound, &sources.name_tags)?;
         slots.extend(point.add_tags(&mut bound, with)?);
         Ok(Self {
             context,

@@ -99,6 +99,7 @@ impl World {
             reused: None,
             live: None,
             model_inputs: Vec::new(),
+            past_day: None,
         };
         state.versions = [version].into_iter().collect();
     }

@@ -45,6 +45,9 @@ pub struct Figures {
     pub(super) definition: String,
     /// What a caller needed to see it then; it may have been redefined since.
     pub(super) label: Label,
+    /// Whether they were added to a day that had been recorded on the day itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) backfilled: bool,
 }
 
 /// The people with one value, or in one bin.
@@ -67,6 +70,22 @@ impl Figures {
             version: 0,
             definition: String::new(),
             label: Label::LOWEST,
+            backfilled: false,
+        }
+    }
+}
+
+impl DayFigures {
+    /// Adds `later` figures for the same day. They replace none that were recorded on that day.
+    pub(super) fn backfill(&mut self, later: Self) {
+        if self.backfilled {
+            self.population = later.population;
+        }
+        for (name, mut figures) in later.figures {
+            if self.backfilled || self.figures.get(&name).is_none_or(|old| old.backfilled) {
+                figures.backfilled = !self.backfilled;
+                self.figures.insert(name, figures);
+            }
         }
     }
 }

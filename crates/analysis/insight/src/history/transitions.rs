@@ -162,9 +162,10 @@ impl<'a> VersionPair<'a> {
         to: Option<TagVersion>,
     ) -> Result<Self> {
         let name = tag_name(point, tag)?;
-        let retained = Vec::from_iter(point.catalog().tags[name].versions_at(point.index()));
+        let state = &point.catalog().tags[name];
+        let retained = Vec::from_iter(state.versions_at(point.index()));
         let numbered = |version: TagVersion| {
-            let found = retained.iter().copied().find(|one| one.version == version);
+            let found = state.numbered(version, point.index());
             found.ok_or_else(|| {
                 let message = format!("tag `{name}` has no retained version {version}");
                 let diagnostic = Diagnostic::new("unknown_tag_version")

@@ -152,7 +152,7 @@ async fn recorded(
         mut figures,
         backfilled,
     } = match read_figures(host, object).await {
-        // A past day cannot be recorded again, so it must not fail every trend that covers it.
+        // One day must not fail every trend that covers it.
         Err(error) if error.kind() == ErrorKind::Corrupt => {
             warn!(%error, day = %print_date(day), "skipped corrupt daily figures");
             return Ok(None);
@@ -169,9 +169,9 @@ async fn recorded(
     Ok(visible.map(|figures| TrendPoint {
         day,
         population,
+        backfilled: backfilled || figures.backfilled,
         figures,
         redefined: false,
-        backfilled,
     }))
 }
 
@@ -181,20 +181,37 @@ pub(super) async fn read_figures(host: &dyn Host, object: &ObjectRef) -> Result<
 }
 
 /// On the leader, records all segments and tags, whatever the caller may see, for the day of
-/// `as_of`. Returns the day and the index of the entry.
+/// `as_of`. A past day keeps the figures that were recorded on that day. Returns the day and the
+/// index of the entry.
 ///
 /// # Errors
-/// Invalid for a day that is not retained; Conflict for a past day that has figures.
+/// Invalid for a day that is not retained; Conflict if its figures change meanwhile.
 #[tagma_macros::boxed]
 pub async fn record_trends(host: &dyn Host, as_of: Option<AsOf>) -> Result<(i32, LogIndex)> {
     let point = host.leader_snapshot(as_of).await?;
     let point = &*point;
     let day = day_of(point.as_of().0, point.cluster_zone())?;
     let today = day_of(host.now(), point.cluster_zone())?;
-    check_day(point, day, today)?;
+    check_day(day, today)?;
     let backfilled = day < today;
     let mut objects = Vec::new();
-    for figures in all_figures(point, backfilled).await? {
+    let record = point.catalog().records.get(&record_key(day));
+    let stored = [0, 1].map(|position| record.filter(|_| backfilled)?.objects.get(position));
+    for (mut figures, stored) in all_figures(point, backfilled)
+        .await?
+        .into_iter()
+        .zip(stored)
+    {
+        if let Some(object) = stored {
+            match read_figures(host, object).await {
+                Ok(mut recorded) => {
+                    recorded.backfill(figures);
+                    figures = recorded;
+                }
+                Err(error) if error.kind() == ErrorKind::Corrupt => {}
+                Err(error) => return Err(error),
+            }
+        }
         objects.push(host.put(&codec::encode(&figures)).await?);
     }
     let mut changes = vec![RecordChange {
@@ -202,7 +219,7 @@ pub async fn record_trends(host: &dyn Host, as_of: Option<AsOf>) -> Result<(i32,
         expected: if day == today {
             Expected::Any
         } else {
-            Expected::Absent
+            record.map_or(Expected::Absent, |one| Expected::Revision(one.revision))
         },
         action: RecordAction::Put {
             body: Some(point.as_of().0.to_string()),
@@ -282,6 +299,7 @@ fn with_versions(point: &dyn Snapshot, expr: &Expr, index: LogIndex) -> String {
 
 async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
     point.note("tag", name.as_str());
+    point.catalog().require_day([name])?;
     let Some(published) = point.catalog().version_at(name.as_str(), point.index()) else {
         return Ok(Figures::of_size(0));
     };
@@ -344,20 +362,13 @@ pub(super) async fn tag_groups(
     }))
 }
 
-fn check_day(point: &dyn Snapshot, day: i32, today: i32) -> Result<()> {
+fn check_day(day: i32, today: i32) -> Result<()> {
     if !(0..DAYS_MAX).contains(&(today - day)) {
         let message = format!(
             "only the last {DAYS_MAX} days can be recorded, not {}",
             print_date(day)
         );
         return Err(Error::new(ErrorKind::Invalid, message));
-    }
-    if day < today && point.catalog().records.contains_key(&record_key(day)) {
-        let message = format!(
-            "{} is already recorded, and a past day cannot be replaced",
-            print_date(day)
-        );
-        return Err(Error::new(ErrorKind::Conflict, message));
     }
     Ok(())
 }

@@ -36,8 +36,8 @@ async fn gold_trend(host: &FakeHost) -> Vec<(u64, bool)> {
 async fn a_trend_marks_a_redefinition_and_keeps_past_days() {
     let host = with_one_recorded_day().await;
     assert_eq!(gold_trend(&host).await, [(3, false), (1, true)]);
-    let error = record_trends(&host, Some(AsOf(0))).await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Conflict);
+    record_trends(&host, Some(AsOf(0))).await.unwrap();
+    assert_eq!(gold_trend(&host).await, [(3, false), (1, true)]);
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ mod tag_runs;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::tag_runs::{DueTag, FailedTag, JobEnd, PublishTags, PublishedTag};
+pub use self::tag_runs::{DueTag, FailedTag, JobEnd, OpenPastJob, PublishTags, PublishedTag};
 use super::{
     accounts::AccountChange,
     arrival_times::Expired,
@@ -195,6 +195,8 @@ pub enum Command {
         /// What `now()` means in it, UTC microseconds.
         as_of: i64,
     },
+    /// Starts a tag run for a past day.
+    OpenPastJob(OpenPastJob),
     /// Starts a scheduled run of due tags. It is rejected if a tag already ran for that time.
     FireTags {
         /// The scheduled time, which is the value of `now()` in the run, in UTC microseconds.

@@ -93,6 +93,7 @@ impl Command {
                 _ => 0,
             },
             Self::ChangeRecords(changes) => records_level(changes),
+            Self::OpenPastJob(_) => SAFE_DEFAULTS_LEVEL,
             // Proposed only when every coordinator supports the new level, and so this command.
             Self::RaiseLevel { .. } => 0,
             // Listed by name, so that a new kind of command does not compile without a level.

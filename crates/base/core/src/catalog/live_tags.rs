@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::state::{Catalog, Published};
 use crate::{
     id::{AsOf, LogIndex},
+    job::EARLIER_VERSION_PREFIX,
     live::{InputVersion, VersionKey},
     schedule::agenda,
     schema::{Name, TagDefinition, TagKind},
@@ -39,15 +40,19 @@ pub struct LiveClock {
 type Inputs = BTreeMap<Name, InputVersion>;
 
 impl Catalog {
-    /// The key by which workers read a tag's newest version at `index`; empty if it has none.
+    /// The key by which workers read [`Self::version_at`]; empty if there is none.
     pub fn newest_key(&self, tag: &str, index: LogIndex) -> String {
         let version = self.version_at(tag, index);
         version.map_or_else(String::new, |version| self.key_of(version, index))
     }
 
-    /// The text of the [`VersionKey`] of a version that is the newest at `index`.
+    /// The text of the [`VersionKey`] by which workers read a version at `index`.
     pub(super) fn key_of(&self, version: &Published, index: LogIndex) -> String {
         let manifest = version.manifest.key.clone();
+        let newest = self.newest_version(version.definition.name.as_str(), index);
+        if newest.is_none_or(|newest| newest.version != version.version) {
+            return format!("{EARLIER_VERSION_PREFIX}{manifest}");
+        }
         match self.live_inputs(version, index) {
             Some(inputs) if !inputs.is_empty() => VersionKey { manifest, inputs }.to_string(),
             _ => manifest,
@@ -77,7 +82,7 @@ impl Catalog {
                 continue;
             }
             inputs.insert(name.clone(), self.input_version(name, index));
-            if let Some(version) = self.version_at(name.as_str(), index) {
+            if let Some(version) = self.newest_version(name.as_str(), index) {
                 path.push(name);
                 self.add_live_inputs(version, index, path, inputs)?;
                 path.pop();
@@ -89,7 +94,7 @@ impl Catalog {
     /// The kind of a tag's values at `index`; `None` if there is no such tag.
     fn kind_at(&self, name: &Name, index: LogIndex) -> Option<TagKind> {
         let defined = self.tag_at(name.as_str(), index)?;
-        let version = self.version_at(name.as_str(), index);
+        let version = self.newest_version(name.as_str(), index);
         Some(version.map_or(defined, |one| &one.definition).kind)
     }
 
@@ -159,7 +164,7 @@ impl Catalog {
     }
 
     fn busy_tags(&self, now: i64) -> BTreeSet<Name> {
-        let running = self.jobs.values().flat_map(|job| &job.tags);
+        let running = self.running_tags();
         let scheduled = agenda(self, now).into_iter().flat_map(|run| run.tags);
         let running = running.map(|tag| tag.name.clone());
         running.chain(scheduled.map(|tag| tag.name)).collect()

@@ -190,6 +190,7 @@ mod tests {
             opened: 0,
             spans_erasure: false,
             replaced_jobs: BTreeSet::new(),
+            past_day: None,
         };
         catalog.jobs.insert(JobId(45), open);
         let mut tag = TagState::default();
@@ -205,6 +206,7 @@ mod tests {
             reused: None,
             live: None,
             model_inputs: Vec::new(),
+            past_day: None,
         });
         catalog.tags.insert(definition().name, tag);
         catalog.backups.insert(LogIndex(47), 0);

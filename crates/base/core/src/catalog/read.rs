@@ -88,8 +88,14 @@ impl Catalog {
         shown.next().is_none().then_some(first)
     }
 
-    /// The tag's newest version published at or before `index`.
+    /// The tag's version that queries read at `index`. It is the newest one, unless this copy of
+    /// the catalog has [selected another](Self::select_versions).
     pub fn version_at(&self, name: &str, index: LogIndex) -> Option<&Published> {
+        self.tags.get(name)?.read_at(index)
+    }
+
+    /// The tag's newest version published at or before `index`. It is never a backfill.
+    pub fn newest_version(&self, name: &str, index: LogIndex) -> Option<&Published> {
         self.tags.get(name)?.versions_at(index).next_back()
     }
 
@@ -115,8 +121,13 @@ impl Catalog {
 
     /// A tag's last failed run at or before `index`, unless a version was published after it. A run
     /// that was discarded only because a newer version overtook it does not count as failed.
+    /// Neither does a backfill, and no failure concerns the selected version of another day.
     pub fn failing_at(&self, name: &str, index: LogIndex) -> Option<&TagFailure> {
-        let failures = self.tags.get(name)?.failures_at(index).rev();
+        let tag = self
+            .tags
+            .get(name)
+            .filter(|tag| tag.day_version.is_none())?;
+        let failures = tag.failures_at(index).rev().filter(|one| !one.is_backfill);
         let counts = |failure: &&TagFailure| !matches!(failure.reason, FailureReason::Overtaken(_));
         let failure = { failures }.find(counts)?;
         let newer = self.version_at(name, index);

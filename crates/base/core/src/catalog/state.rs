@@ -26,6 +26,7 @@ use super::{
     skipped::Skipped,
     static_list::KeptList,
     table_deletion::{OldLoadRows, TableDeletion},
+    tag_days::{DayVersion, VersionDay},
     tag_reuse::{InputChanges, ReusedValues},
     worker::{Assignment, Worker},
 };
@@ -342,7 +343,7 @@ pub struct JournalRef {
 pub struct TagState {
     /// The history of its definition.
     pub definitions: History<TagDefinition>,
-    /// Its retained versions, oldest first.
+    /// Its retained backfills, newest first, and then its other retained versions, oldest first.
     pub versions: Vector<Published>,
     /// The progress of its schedule; `None` if it has no schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -350,6 +351,9 @@ pub struct TagState {
     /// The most recent runs whose values were not published, oldest first.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub failures: Vector<TagFailure>,
+    /// What is read in place of its newest version. Set only in one reader's copy of the catalog.
+    #[serde(skip)]
+    pub day_version: Option<DayVersion>,
 }
 
 /// The progress of a tag's schedule.
@@ -390,6 +394,9 @@ pub struct TagFailure {
     pub as_of: AsOf,
     /// Why the values were not published.
     pub reason: FailureReason,
+    /// Whether the values would have been a backfill. The current ones are then not affected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_backfill: bool,
 }
 
 /// Why a run's values for a tag are not published.
@@ -445,6 +452,9 @@ pub struct Published {
     /// The columns that the model of a predicted tag has chosen to read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub model_inputs: Vec<TagSource>,
+    /// Set if it was computed for a past day, from the rows up to `as_of`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub past_day: Option<VersionDay>,
 }
 
 /// A load or stream, whose numbered requests are each accepted exactly once.

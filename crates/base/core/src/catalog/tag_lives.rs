@@ -11,7 +11,6 @@ use super::{
 };
 use crate::{
     id::{LogIndex, TagVersion},
-    job::EARLIER_VERSION_PREFIX,
     schema::{ModelMethod, Name},
     segment::{TagSlot, VersionChoice},
     time::MICROS_PER_DAY,
@@ -35,10 +34,11 @@ fn is_selected(
 
 impl TagState {
     /// The retained versions, up to `index`, of the tag that has the name at `index`, oldest first.
+    /// Backfills are not among them.
     pub fn versions_at(&self, index: LogIndex) -> impl DoubleEndedIterator<Item = &Published> {
         let begun = self.deleted_by(index);
         let is_read =
-            move |published: &&Published| begun < published.index && published.index <= index;
+            move |one: &&Published| begun < one.index && one.index <= index && !one.is_backfill();
         self.versions.iter().filter(is_read)
     }
 
@@ -51,7 +51,7 @@ impl TagState {
     }
 
     /// The index of the last deletion at or before `index`; 0 if the retained history has none.
-    fn deleted_by(&self, index: LogIndex) -> LogIndex {
+    pub(super) fn deleted_by(&self, index: LogIndex) -> LogIndex {
         let mut definitions = self.definitions.iter().rev();
         let deletion = definitions.find(|(from, tag)| tag.is_none() && *from <= index);
         deletion.map_or(LogIndex::ZERO, |(from, _)| from)
@@ -68,15 +68,17 @@ impl TagState {
     pub(super) fn forget(&mut self, floor: LogIndex, in_use: &[VersionChoice]) {
         // Do this before the deletion marker is dropped: only it shows which tag owns a version.
         let begun = self.deleted_by(floor);
-        while self.versions.front().is_some_and(|v| v.index <= begun) {
-            self.versions.pop_front();
+        if begun > LogIndex::ZERO {
+            self.versions.retain(|version| version.index > begun);
         }
         while self.failures.front().is_some_and(|f| f.index <= begun) {
             self.failures.pop_front();
         }
         let keep = self.definitions.current().map_or(1, |d| d.history.max(1)) as usize;
         let at_floor = self.versions_at(floor).next_back().map(|one| one.version);
-        let mut oldest = 0;
+        self.forget_backfills(floor, keep, in_use);
+        let backfills = self.versions.iter().take_while(|one| one.is_backfill());
+        let mut oldest = backfills.count();
         while self.versions.len() > oldest + keep
             && self
                 .versions
@@ -107,7 +109,8 @@ impl TagState {
         let period = |position: usize| self.versions[position].as_of.0.div_euclid(length);
         let own = period(position);
         (0..3).contains(&(period(self.versions.len() - 1) - own))
-            && (0..position).all(|earlier| period(earlier) != own)
+            && (0..position)
+                .all(|earlier| self.versions[earlier].is_backfill() || period(earlier) != own)
     }
 
     /// Whether only the tag's deletion marker remains.
@@ -120,16 +123,16 @@ impl Catalog {
     /// The key by which workers read the tag version that `slot` selects at `index`; empty if the
     /// tag has no version.
     pub fn manifest_of(&self, slot: &TagSlot, index: LogIndex) -> String {
-        let tag = self.tags.get(&slot.name).into_iter();
-        let mut versions = tag.flat_map(|tag| tag.versions_at(index).rev());
-        let Some(newest) = versions.next() else {
+        let Some(tag) = self.tags.get(&slot.name) else {
             return String::new();
         };
-        let earlier = slot.version.filter(|version| *version != newest.version);
-        match earlier.and_then(|version| versions.find(|one| one.version == version)) {
-            Some(earlier) => format!("{EARLIER_VERSION_PREFIX}{}", earlier.manifest.key),
-            None => self.key_of(newest, index),
-        }
+        let read = tag.read_at(index);
+        let is_other = |number: &TagVersion| read.is_none_or(|read| read.version != *number);
+        let other = slot.version.filter(is_other);
+        let version = other
+            .and_then(|number| tag.numbered(number, index))
+            .or(read);
+        version.map_or_else(String::new, |version| self.key_of(version, index))
     }
 
     /// The tag versions that saved segments and profile templates select, which do not expire.
@@ -164,6 +167,9 @@ impl Catalog {
             let mut versions = tag.versions_at(floor);
             let at_floor = versions.next_back().map(|one| one.version);
             unused.extend(versions.filter(|one| !is_selected(one.version, choices, at_floor)));
+            let is_named =
+                |one: &Published| choices.contains(&VersionChoice::Number(one.version.0));
+            unused.extend(tag.backfills_at(floor).filter(|one| !is_named(one)));
         }
         unused
     }

@@ -30,6 +30,7 @@ mod scaling;
 mod shards;
 mod skipped;
 mod stored_names;
+mod tag_days;
 mod tag_deletion;
 mod tag_reuse;
 mod timezone;

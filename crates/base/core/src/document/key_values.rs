@@ -121,6 +121,7 @@ impl Definition for TableSchema {
             max_age,
             widen,
             outcome_filter: _,
+            rows_until: _,
             parent,
             guests,
             derivation: _,

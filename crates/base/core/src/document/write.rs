@@ -450,6 +450,7 @@ impl ToDocument for TableSchema {
             max_age,
             widen,
             outcome_filter: _,
+            rows_until: _,
             parent,
             guests,
             derivation: _,

@@ -37,7 +37,7 @@ pub struct Term(pub u64);
 #[serde(transparent)]
 pub struct ShardEpoch(pub u64);
 
-/// Number of a published version of one tag, from 1, without gaps.
+/// Number of a published version of one tag, from 1, without gaps. A backfill has its date instead.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

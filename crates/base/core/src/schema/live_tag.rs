@@ -36,6 +36,25 @@ impl TagDefinition {
         Ok(AsOf(scheduled.map_or(midnight, |next| next.min(midnight))))
     }
 
+    /// The end of the period that a run at `at` belongs to: the next midnight or, if its schedule
+    /// has several times a day, the next tick.
+    ///
+    /// # Errors
+    /// As [`Self::next_midnight`].
+    pub fn period_end(&self, at: AsOf, cluster_zone: &str) -> Result<AsOf, TimeError> {
+        let zone = time::zone(self.timezone.as_deref().unwrap_or(cluster_zone))?;
+        let schedule = self.schedule.as_deref();
+        let schedule = schedule.and_then(|text| Schedule::new(text, zone).ok());
+        let start = local_midnight(local_date(at.0, zone)?, zone)?;
+        let second =
+            schedule.and_then(|one| one.next_after(one.next_after(start - SECOND_MICROS)?));
+        let midnight = self.next_midnight(at, cluster_zone)?;
+        if second.is_some_and(|second| second < midnight.0) {
+            return self.next_tick(at, cluster_zone);
+        }
+        Ok(midnight)
+    }
+
     /// The `now()` of a live tag at `at`: the last microsecond before the next tick, so that
     /// `ts <= now()` holds for the events that happen until then.
     ///

@@ -306,6 +306,9 @@ pub struct TableSchema {
     /// schema, and never in the replicated catalog.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome_filter: Option<Arc<OutcomeFilter>>,
+    /// Every scan omits the rows with a later time. Set only in the copy that a past day reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rows_until: Option<crate::id::AsOf>,
     /// The table whose rows this table's rows belong to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
@@ -370,6 +373,7 @@ impl TableSchema {
             widen: BTreeSet::new(),
             max_age: None,
             outcome_filter: None,
+            rows_until: None,
             parent: None,
             guests: None,
             derivation: None,

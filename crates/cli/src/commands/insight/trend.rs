@@ -36,7 +36,7 @@ pub(crate) enum TrendVerb {
     ///     tagma trend record
     #[command(verbatim_doc_comment)]
     Record {
-        /// Value of now(): record the current data for this earlier day, which has no figures yet
+        /// Value of now(): record this earlier day, from its tag values and the rows up to then
         #[arg(long, value_name = "T")]
         as_of: Option<InstantArg>,
     },

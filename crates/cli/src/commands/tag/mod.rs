@@ -1,5 +1,6 @@
 //! Tags.
 
+mod backfill;
 pub(crate) mod cancel;
 pub(crate) mod delete;
 pub(crate) mod health;

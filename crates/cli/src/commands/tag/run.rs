@@ -2,13 +2,14 @@
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, request_id};
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, time::parse_date};
 use tagma_proto::{
     RemoteError,
     pb::tag::v1::{self as tag, RunRequest, RunResponse},
 };
 
 use super::{
+    backfill::backfill,
     progress::{with_bar, with_lines},
     versions,
 };
@@ -28,10 +29,14 @@ use crate::{
 /// shares the stored values of the previous one. Named tags are always computed. A predicted tag
 /// whose data gives no model is reported, and fails the command only if it is named.
 ///
+/// A run for a past day reads only the rows up to its time, and the other tags as of that day. It
+/// replaces that day's values, and never those of a later day.
+///
 ///     tagma tag run                        # all tags
 ///     tagma tag run --force                # all tags, including unchanged ones
 ///     tagma tag run recency frequency      # these two, published together
 ///     tagma tag run recency --as-of 1998-07-01T00:00:00Z
+///     tagma tag run --from 2026-01-01      # each day until yesterday, with its trends
 ///     tagma tag run --watch                # report progress even without a terminal
 ///     tagma tag run --no-wait              # then `tagma tag runs` or `tagma tag cancel RUN`
 #[derive(Debug, clap::Args)]
@@ -43,6 +48,13 @@ pub(crate) struct RunArgs {
     /// Value of now() and @as_of [default: the time of the request]
     #[arg(long, value_name = "T")]
     as_of: Option<InstantArg>,
+    /// First day of a backfill, which runs each day as of its start and records its trends
+    #[arg(long, value_name = "DATE", value_parser = parse_date)]
+    #[arg(conflicts_with_all = ["as_of", "no_wait", "watch"])]
+    from: Option<i32>,
+    /// Last day of the backfill [default: yesterday]
+    #[arg(long, value_name = "DATE", value_parser = parse_date, requires = "from")]
+    to: Option<i32>,
     /// Compute every tag, even if its definition and inputs are unchanged
     #[arg(long)]
     force: bool,
@@ -87,6 +99,9 @@ pub(crate) async fn run(
         request_id: request_id(),
         force: args.force,
     };
+    if let Some(first) = args.from {
+        return backfill(request, first, args.to, connection, console).await;
+    }
     let request_id = request.request_id.clone();
     let run = connection.run_tags(request);
     let run = match console.shows_progress() && !args.no_wait {
@@ -108,8 +123,13 @@ pub(crate) async fn run(
     if !console.json(&answer)? {
         tell(&run, console)?;
     }
+    check_published(&run, &args.names)
+}
+
+/// Fails if a tag of the run was not published. One without a model counts only if it is named.
+pub(super) fn check_published(run: &RunResponse, names: &[String]) -> Result<(), Failure> {
     let mut failed = Vec::from_iter(&run.failures);
-    failed.retain(|failure| !args.names.is_empty() || !lacks_model(failure, &run.failures));
+    failed.retain(|failure| !names.is_empty() || !lacks_model(failure, &run.failures));
     match failed.as_slice() {
         [] => Ok(()),
         failed => Err(not_taken(failed)),

@@ -220,9 +220,11 @@ fn end_run(host: &FakeHost, source: u64, is_published: bool) {
             reused: None,
             live: None,
             model_inputs: Vec::new(),
+            past_day: None,
         });
     } else {
         tag.failures.push_back(TagFailure {
+            is_backfill: false,
             index,
             job: JobId(source),
             as_of,

@@ -97,6 +97,7 @@ async fn history_pins_and_runs_are_ended_only_when_the_deadline_requires_it() {
             opened: 0,
             spans_erasure: false,
             replaced_jobs: [].into(),
+            past_day: None,
         };
         host.node().catalog.jobs.insert(JobId(index), job);
     }

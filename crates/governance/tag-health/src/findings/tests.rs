@@ -71,6 +71,7 @@ impl Scenario {
             reused: None,
             live: None,
             model_inputs: Vec::new(),
+            past_day: None,
         });
         self
     }
@@ -85,6 +86,7 @@ impl Scenario {
         let index = self.catalog.applied;
         let state = self.catalog.tags.entry(name("spend")).or_default();
         state.failures.push_back(TagFailure {
+            is_backfill: false,
             index,
             job: JobId(index.0),
             as_of: AsOf(NOW - days_ago * MICROS_PER_DAY),

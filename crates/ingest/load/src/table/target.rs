@@ -98,6 +98,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
             .map(|column| name(column))
             .collect::<Result<_, _>>()?,
         outcome_filter: None,
+        rows_until: None,
         columns,
         time: optional(&table.time)?,
         event: optional(&table.event)?,

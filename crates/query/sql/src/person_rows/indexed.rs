@@ -227,8 +227,9 @@ impl<'p> SourceIndex<'p> {
 fn is_usable(at: &TableAt, run: &RunMeta) -> bool {
     run.sections.iter().all(|section| {
         section.timeline.is_some()
-            // Only a scan applies the filter.
+            // Only a scan applies these filters.
             && at.schema.outcome_filter.is_none()
+ && at.schema.rows_until.is_none()
             && at.shows_all(section)
             && !at.retracted.overlaps(section.seq.min, section.seq.max)
     })

@@ -23,6 +23,7 @@ use super::expired::unexpired_versions;
 use super::hidden::HiddenSeqs;
 use super::latest::latest_per_column;
 use super::newest::{VersionedKey, newest_of_key};
+use super::rewind::TimeLimit;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns;
@@ -59,7 +60,7 @@ impl Combine {
     ) -> Result<Counting> {
         let rows = absent.clone().left_out(rows);
         let deletions = absent.deletions.clone();
-        Ok(match self {
+        let rows = match self {
             // The keys are table-wide, so every deletion marker is hidden as outranked.
             Self::Each if absent.has_key => unexpired_versions(rows.boxed(), absent.cutoff.clone()),
             Self::Each if deletions.is_empty() => rows.boxed(),
@@ -71,6 +72,10 @@ impl Combine {
                 let newest = newest_of_key(rows, key, deletions, pool)?.boxed();
                 unexpired_versions(newest, absent.cutoff.clone())
             }
+        };
+        Ok(match absent.time_limit.clone() {
+            Some(limit) => limit.apply(rows),
+            None => rows,
         })
     }
 }
@@ -95,6 +100,8 @@ pub(super) struct Absent {
     pub(super) deletions: RowSet,
     /// Expired rows, which a table with a key also has until then.
     cutoff: Option<Arc<RowCutoff>>,
+    /// Omits later rows, which are present until then too.
+    time_limit: Option<TimeLimit>,
     /// The table's time column.
     time: Option<Name>,
     index: LogIndex,
@@ -122,6 +129,7 @@ impl Absent {
             hidden: None,
             deletions: at.hidden.deletions().clone(),
             cutoff: at.hidden.cutoff().cloned(),
+            time_limit: TimeLimit::of(at).filter(|limit| !limit.is_rank),
             time: at.schema.time.clone(),
             index: at.index,
         }

@@ -3,6 +3,9 @@
 //! Versions that are dated later are dropped before the others are combined. A version that a
 //! replacing dump or a table-wide key hides counts again only if its key has such a later version,
 //! so rows that the source has removed stay removed.
+//!
+//! A run for a past day reads a table up to a value of its time column. That is such a rewind if
+//! the time ranks the versions. Otherwise the later rows are dropped after they are combined.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -17,11 +20,55 @@ use datafusion::execution::SendableRecordBatchStream;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::row_changes::HiddenAt;
+use tagma_core::schema::{ColumnType, Name};
+use tagma_core::time::local_date;
 
+use super::combine::Counting;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
 use crate::run::{RunMeta, WholePeople};
+
+/// The rows that a table with `rows_until` has.
+#[derive(Debug, Clone)]
+pub(super) struct TimeLimit {
+    /// The table's time column.
+    pub(super) column: Name,
+    /// Its first value that is not read, in microseconds or days.
+    pub(super) before: i64,
+    /// Whether the column ranks the versions, so that a [`Rewind`] applies the limit.
+    pub(super) is_rank: bool,
+}
+
+impl TimeLimit {
+    /// `None` if `at` has all its rows. The inputs of a derived table have their own limits.
+    pub(super) fn of(at: &TableAt) -> Option<Self> {
+        let table = &at.schema;
+        let until = table.rows_until.filter(|_| table.derivation.is_none())?;
+        let last = match table.time_type()? {
+            ColumnType::Date => local_date(until.0, at.zone).ok()?.into(),
+            _ => until.0,
+        };
+        Some(Self {
+            column: table.time.clone()?,
+            before: last + 1,
+            is_rank: table.rank_column() == table.time.as_ref(),
+        })
+    }
+
+    /// The combined `rows` that are early enough, or that have no time.
+    pub(super) fn apply(self, rows: Counting) -> Counting {
+        let earlier = rows.map(move |batch| -> datafusion::common::Result<RecordBatch> {
+            let batch = batch?;
+            let times = batch.column(batch.schema_ref().index_of(self.column.as_str())?);
+            let times = cast(times, &DataType::Int64)?;
+            let times = times.as_primitive::<Int64Type>().iter();
+            let kept = Vec::from_iter(times.map(|time| time < Some(self.before)));
+            Ok(filter_record_batch(&batch, &BooleanArray::from(kept))?)
+        });
+        earlier.boxed()
+    }
+}
 
 /// Selects the versions of a table that existed before a time.
 #[derive(Debug, Clone)]

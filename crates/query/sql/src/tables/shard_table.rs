@@ -18,7 +18,7 @@ use super::combine::{Absent, Combine, Counting};
 use super::exec::{ShardScan, ShardScanExec};
 use super::exposure::{Exposure, How, TS};
 use super::predicate::column_ranges;
-use super::rewind::Rewind;
+use super::rewind::{Rewind, TimeLimit};
 use super::scan::StoredRows;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, stored_schema};
@@ -46,6 +46,8 @@ impl ShardTable {
         let exposure = Exposure::new(&at.schema, at.zone, zone);
         let definition = Arc::clone(&at.schema);
         let mut at = at.resolved();
+        let limit = TimeLimit::of(&at).filter(|limit| limit.is_rank);
+        at.before = at.before.or(limit.map(|limit| limit.before));
         let rewind = at.before.and_then(|before| Rewind::of(&mut at, before));
         Self {
             definition,
@@ -175,6 +177,9 @@ impl ShardTable {
         if at.schema.kind.has_key() && at.hidden.cutoff().is_some() {
             need(SEQ)?;
             at.expiry_column().into_iter().try_for_each(&mut need)?;
+        }
+        if let Some(limit) = TimeLimit::of(at) {
+            need(limit.column.as_str())?;
         }
         for number in projection {
             need(&self.exposure.columns[*number].source)?;

@@ -53,6 +53,7 @@ impl Catalog {
             opened: self.stamp,
             spans_erasure: false,
             replaced_jobs: Default::default(),
+            past_day: None,
         };
         self.jobs.insert(job, opened);
         Outcome::Job(job)

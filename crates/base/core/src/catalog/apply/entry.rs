@@ -93,7 +93,10 @@ impl Catalog {
             } => self.finish_reresolution(index, (*begun, *kept, *population)),
             Command::CommitManifest(commit) => self.commit_manifest(commit),
             Command::CommitCheckpoint { checkpoint } => self.commit_checkpoint(checkpoint),
-            Command::OpenJob { tags, as_of } => self.open_job(index, tags, *as_of),
+            Command::OpenJob { tags, as_of } => self.open_job(index, tags, *as_of, None),
+            Command::OpenPastJob(run) => {
+                self.open_job(index, &run.tags, run.as_of.0, Some(run.day))
+            }
             Command::FireTags { as_of, tags } => self.fire(index, *as_of, tags),
             Command::PublishTags(publish) => self.publish(index, publish),
             Command::FailJob { job, reason, end } => self.fail_job(index, (*job, *end), reason),

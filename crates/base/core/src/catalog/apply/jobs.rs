@@ -6,6 +6,7 @@ use super::super::{
     command::{FailedTag, JobEnd, PublishTags},
     outcome::{Outcome, Refusal},
     state::{Catalog, EndedRun, FailureReason, Job, JobId, Published, RunEnd, TagFailure},
+    tag_days::{PastDay, VersionDay, backfill_number},
     tag_lives::VersionsInUse,
 };
 use super::rewrites::redacted_text;
@@ -25,7 +26,13 @@ use crate::{
 const FAILED_JOBS_MAX: usize = 256;
 
 impl Catalog {
-    pub(super) fn open_job(&mut self, index: LogIndex, tags: &[Name], as_of: i64) -> Outcome {
+    pub(super) fn open_job(
+        &mut self,
+        index: LogIndex,
+        tags: &[Name],
+        as_of: i64,
+        past_day: Option<PastDay>,
+    ) -> Outcome {
         let definitions: Result<Vec<TagDefinition>, Refusal> = tags
             .iter()
             .map(|name| self.current_tag(name).cloned())
@@ -42,6 +49,7 @@ impl Catalog {
                         opened: self.stamp,
                         spans_erasure: false,
                         replaced_jobs: BTreeSet::new(),
+                        past_day,
                     },
                 );
                 Outcome::Job(JobId(index.0))
@@ -74,7 +82,7 @@ impl Catalog {
         }
         // At feature level 0, reject the whole run as older versions do: all coordinators must
         // agree.
-        let is_overtaken = |tag: &&TagDefinition| self.overtaken_by(tag, job.index).is_some();
+        let is_overtaken = |tag: &&TagDefinition| self.overtaken_by(tag, &job).is_some();
         if self.level == 0
             && let Some(tag) = tags.iter().copied().find(is_overtaken)
         {
@@ -84,7 +92,7 @@ impl Catalog {
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
-        let mut failed = self.not_taken((job.index, tags.as_slice()), publish);
+        let mut failed = self.not_taken(&job, &tags, publish);
         if job.spans_erasure {
             let reasons = failed.iter_mut().map(|failed| &mut failed.reason);
             reasons.for_each(|reason| reason.redact(self.level));
@@ -99,7 +107,7 @@ impl Catalog {
         let mut versions = Vec::new();
         for definition in tags {
             if let Some(failed) = failed.iter().find(|f| f.name == definition.name) {
-                self.add_failure(index, (publish.job, job.as_of), failed);
+                self.add_failure(index, &job, definition, &failed.reason);
                 continue;
             }
             let published = self.new_version(index, &job, definition, publish);
@@ -136,15 +144,20 @@ impl Catalog {
             reused: shared.map(Published::for_reuse),
             live: publish.live.get(name).cloned(),
             model_inputs: model_inputs.cloned().unwrap_or_default(),
+            past_day: job.past_day.map(|day| VersionDay {
+                day,
+                is_backfill: self.is_backfill(job, definition),
+            }),
         }
     }
 
-    /// The tags of a run opened at `index` that are not published: those that the run reports as
+    /// The tags of a run that are not published: those that the run reports as
     /// failed, `keep_last` tags that got a newer version during the run, and tags computed from the
     /// latter.
     fn not_taken(
         &self,
-        (index, tags): (LogIndex, &[&TagDefinition]),
+        job: &Job,
+        tags: &[&TagDefinition],
         publish: &PublishTags,
     ) -> Vec<FailedTag> {
         let mut failed = publish.failed.clone();
@@ -153,7 +166,7 @@ impl Catalog {
         let mut overtaken = BTreeMap::new();
         let mut good = BTreeSet::new();
         for tag in tags.iter().filter(|tag| !is_given_up(&tag.name)) {
-            match self.overtaken_by(tag, index) {
+            match self.overtaken_by(tag, job) {
                 Some(version) => {
                     overtaken.insert(tag.name.clone(), version);
                 }
@@ -175,11 +188,11 @@ impl Catalog {
         failed
     }
 
-    /// The newest version of a `keep_last` tag, if it was published after `index`.
-    fn overtaken_by(&self, tag: &TagDefinition, index: LogIndex) -> Option<TagVersion> {
+    /// The newest version of a `keep_last` tag, if it was published during a run that replaces it.
+    fn overtaken_by(&self, tag: &TagDefinition, job: &Job) -> Option<TagVersion> {
         let newest = self.tags.get(&tag.name)?.versions.last()?;
-        let is_overtaken = tag.on_missing == OnMissing::KeepLast && newest.index > index;
-        is_overtaken.then_some(newest.version)
+        let is_overtaken = tag.on_missing == OnMissing::KeepLast && newest.index > job.index;
+        (is_overtaken && !self.is_backfill(job, tag)).then_some(newest.version)
     }
 
     pub(super) fn fail_job(
@@ -207,11 +220,7 @@ impl Catalog {
             && (end == JobEnd::Failed || is_given_up)
             && self.is_same_tag_since(&tag.name, open.index)
         {
-            let failed = FailedTag {
-                name: tag.name.clone(),
-                reason: FailureReason::Error(reason.to_owned()),
-            };
-            self.add_failure(index, (job, open.as_of), &failed);
+            self.add_failure(index, &open, tag, &FailureReason::Error(reason.to_owned()));
         }
         self.failed_jobs.push_back((job, reason.to_owned()));
         if self.failed_jobs.len() > FAILED_JOBS_MAX {
@@ -309,13 +318,21 @@ impl Catalog {
         }
     }
 
-    fn add_failure(&mut self, index: LogIndex, (job, as_of): (JobId, AsOf), failed: &FailedTag) {
+    fn add_failure(
+        &mut self,
+        index: LogIndex,
+        job: &Job,
+        failed: &TagDefinition,
+        reason: &FailureReason,
+    ) {
+        let is_backfill = self.is_backfill(job, failed);
         let tag = self.tags.entry(failed.name.clone()).or_default();
         tag.failures.push_back(TagFailure {
             index,
-            job,
-            as_of,
-            reason: failed.reason.clone(),
+            job: JobId(job.index.0),
+            as_of: job.as_of,
+            reason: reason.clone(),
+            is_backfill,
         });
         while tag.failures.len() > TAG_FAILURES_MAX {
             tag.failures.pop_front();
@@ -326,6 +343,14 @@ impl Catalog {
         let name = published.definition.name.clone();
         let floor = self.oldest_kept();
         let tag = self.tags.entry(name.clone()).or_default();
+        if let Some(past) = published.past_day.filter(|past| past.is_backfill) {
+            let version = backfill_number(past.day.date);
+            tag.versions.push_front(Published {
+                version,
+                ..published
+            });
+            return (name, version);
+        }
         let last = tag.versions_at(published.index).next_back();
         let version = TagVersion(last.map_or(0, |last| last.version.0) + 1);
         tag.versions.push_back(Published {

@@ -9,9 +9,22 @@ use crate::{
         live_tags::LiveDependencies,
         objects::ObjectRef,
         state::{FailureReason, JobId},
+        tag_days::PastDay,
     },
+    id::AsOf,
     schema::{Name, TagSource},
 };
+
+/// A tag run for a past day. It replaces no version of a later day.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct OpenPastJob {
+    /// The tags of the run.
+    pub tags: Vec<Name>,
+    /// What `now()` means in it.
+    pub as_of: AsOf,
+    /// The day of `as_of`.
+    pub day: PastDay,
+}
 
 /// The result of a tag run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::JobId;
 use crate::{
+    catalog::tag_days::PastDay,
     id::{AsOf, LogIndex},
     schema::{Name, TagDefinition},
 };
@@ -31,6 +32,9 @@ pub struct Job {
     /// The jobs whose objects were replaced while it was open. It may still read them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub replaced_jobs: BTreeSet<JobId>,
+    /// The day of `as_of`, if the run was requested for a past day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub past_day: Option<PastDay>,
 }
 
 impl Job {
