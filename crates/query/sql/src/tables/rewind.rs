@@ -11,7 +11,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::array::{AsArray, BooleanArray, RecordBatch};
-use arrow::compute::{cast, filter_record_batch};
+use arrow::compute::{cast, filter_record_batch, is_null, or_kleene};
 use arrow::datatypes::{DataType, Int64Type};
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, SortField};
@@ -32,12 +32,31 @@ use crate::run::{RunMeta, WholePeople};
 /// The rows that a table with `rows_until` has.
 #[derive(Debug, Clone)]
 pub(super) struct TimeLimit {
-    /// The table's time column.
-    pub(super) column: Name,
-    /// Its first value that is not read, in microseconds or days.
-    pub(super) before: i64,
-    /// Whether the column ranks the versions, so that a [`Rewind`] applies the limit.
+    pub(super) time: ColumnLimit,
+    /// A row with a later time, such as a booked appointment, counts if its version is dated early
+    /// enough: it existed then.
+    pub(super) version: Option<ColumnLimit>,
+    /// Whether the time ranks the versions, so that a [`Rewind`] applies the limit.
     pub(super) is_rank: bool,
+}
+
+/// A date or timestamp column, and its first value that is too late, in days or microseconds.
+#[derive(Debug, Clone)]
+pub(super) struct ColumnLimit {
+    pub(super) column: Name,
+    pub(super) before: i64,
+}
+
+impl ColumnLimit {
+    /// For each row, whether its value is early enough; NULL without a value.
+    fn is_early(&self, rows: &RecordBatch) -> Result<BooleanArray, ArrowError> {
+        let values = rows.column(rows.schema_ref().index_of(self.column.as_str())?);
+        let values = cast(values, &DataType::Int64)?;
+        let values = values.as_primitive::<Int64Type>();
+        Ok(BooleanArray::from_unary(values, |value| {
+            value < self.before
+        }))
+    }
 }
 
 impl TimeLimit {
@@ -45,13 +64,20 @@ impl TimeLimit {
     pub(super) fn of(at: &TableAt) -> Option<Self> {
         let table = &at.schema;
         let until = table.rows_until.filter(|_| table.derivation.is_none())?;
-        let last = match table.time_type()? {
-            ColumnType::Date => local_date(until.0, at.zone).ok()?.into(),
-            _ => until.0,
+        let limit = |column: &Name| {
+            let last = match table.column(column.as_str())?.column_type {
+                ColumnType::Date => local_date(until.0, at.zone).ok()?.into(),
+                ColumnType::Timestamp => until.0,
+                _ => return None,
+            };
+            Some(ColumnLimit {
+                column: column.clone(),
+                before: last + 1,
+            })
         };
         Some(Self {
-            column: table.time.clone()?,
-            before: last + 1,
+            time: limit(table.time.as_ref()?)?,
+            version: table.version.as_ref().and_then(limit),
             is_rank: table.rank_column() == table.time.as_ref(),
         })
     }
@@ -60,11 +86,12 @@ impl TimeLimit {
     pub(super) fn apply(self, rows: Counting) -> Counting {
         let earlier = rows.map(move |batch| -> datafusion::common::Result<RecordBatch> {
             let batch = batch?;
-            let times = batch.column(batch.schema_ref().index_of(self.column.as_str())?);
-            let times = cast(times, &DataType::Int64)?;
-            let times = times.as_primitive::<Int64Type>().iter();
-            let kept = Vec::from_iter(times.map(|time| time < Some(self.before)));
-            Ok(filter_record_batch(&batch, &BooleanArray::from(kept))?)
+            let is_early = self.time.is_early(&batch)?;
+            let mut kept = or_kleene(&is_early, &is_null(&is_early)?)?;
+            if let Some(version) = &self.version {
+                kept = or_kleene(&kept, &version.is_early(&batch)?)?;
+            }
+            Ok(filter_record_batch(&batch, &kept)?)
         });
         earlier.boxed()
     }

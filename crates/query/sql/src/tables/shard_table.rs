@@ -47,7 +47,7 @@ impl ShardTable {
         let definition = Arc::clone(&at.schema);
         let mut at = at.resolved();
         let limit = TimeLimit::of(&at).filter(|limit| limit.is_rank);
-        at.before = at.before.or(limit.map(|limit| limit.before));
+        at.before = at.before.or(limit.map(|limit| limit.time.before));
         let rewind = at.before.and_then(|before| Rewind::of(&mut at, before));
         Self {
             definition,
@@ -179,7 +179,10 @@ impl ShardTable {
             at.expiry_column().into_iter().try_for_each(&mut need)?;
         }
         if let Some(limit) = TimeLimit::of(at) {
-            need(limit.column.as_str())?;
+            need(limit.time.column.as_str())?;
+            if let Some(version) = limit.version {
+                need(version.column.as_str())?;
+            }
         }
         for number in projection {
             need(&self.exposure.columns[*number].source)?;
