@@ -47,6 +47,7 @@ export default {
   meaning_null_order: "排序时 NULL 不再视为最大值",
   meaning_sql_function: "substr、regexp_replace、split、first_value 或 last_value 的结果有变化",
   meaning_sums_order_amount: "对 order_amount 求和会按明细行重复计算订单，已不允许，请改用 amount",
+  meaning_date_variable: "日期变量会替换为日期，不再视为文本",
   funnel_split_step: "用于分组的步骤须在 1 到 {steps} 之间，不能是 {step}",
   missing_rows: "日志条目 {entry} 已损坏，{shards} 个分片缺少其数据，结果可能不完整",
   invalid_name: "名称只能包含文字、数字和下划线，不能以数字开头，最长 {limit} 字节",

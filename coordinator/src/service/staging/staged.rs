@@ -6,7 +6,7 @@ use tagma_core::{
     AsOf, Diagnostic, ErrorKind, Message, ToMessage,
     business_event::{BusinessEvent, EventView, Metric},
     catalog::{ApplyDocuments, Catalog, RecordChange, SqlReads},
-    meanings::MeaningChange,
+    meanings::{MeaningChange, has_new_meanings},
     message,
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
@@ -20,7 +20,7 @@ use tagma_core::{
 use tagma_sql::{
     SqlRuntime, SqlThreads, TagPart, TagSpec,
     analyse::{Reach, TagQuery, summarize},
-    guard::check_text,
+    guard::{check_new_text, check_text},
     tag_run::{check_tags_together, simple_reads},
 };
 
@@ -79,6 +79,9 @@ impl<'a> StagedCatalog<'a> {
         let names = self.business_event_names();
         let events = Vec::from_iter(names.iter().filter_map(|name| self.business_event(name)));
         let wrong = tags.iter_mut().filter_map(|tag| {
+            if let Some(problem) = self.new_sql_problem(tag) {
+                return Some(problem.about("tag", &tag.name));
+            }
             let analyze = if self.has_undeclared_dialect(tag) {
                 summarize
             } else {
@@ -89,6 +92,16 @@ impl<'a> StagedCatalog<'a> {
             Some(problem.about("tag", &tag.name))
         });
         wrong.collect()
+    }
+
+    /// What [`check_new_text`] finds in SQL that is not yet stored.
+    fn new_sql_problem(&self, tag: &TagDefinition) -> Option<Message> {
+        let stored = self.catalog.tag_at(tag.name.as_str(), self.catalog.applied);
+        if !tag.is_written_in_sql() || stored.is_some_and(|stored| stored.sql == tag.sql) {
+            return None;
+        }
+        let checked = check_new_text(&tag.sql, has_new_meanings(self.catalog.level));
+        Some(Message::from(checked.err()?.to_string()))
     }
 
     /// Whether the tag is stored with this SQL and without the default dialect, as before an

@@ -36,6 +36,8 @@ pub enum MeaningChange {
     SqlFunction,
     /// SQL sums `order_amount` over lines, which is rejected.
     SumsOrderAmount,
+    /// In SQL, `${dt}` and its like are dates, not text.
+    DateVariable,
 }
 
 impl ToMessage for MeaningChange {
@@ -72,6 +74,12 @@ impl ToMessage for MeaningChange {
                 "a sum of `order_amount` counts an order once per line, and is rejected: sum \
                  `amount`"
             ),
+            Self::DateVariable => {
+                message!(
+                    "meaning_date_variable",
+                    "a date variable is a date, not text"
+                )
+            }
         }
     }
 }

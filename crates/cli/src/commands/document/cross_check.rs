@@ -19,7 +19,11 @@ use tagma_core::{
 use tagma_delivery::{campaign::CampaignSpec, library::MessageDocument, spec::ChannelDocument};
 use tagma_load::connector::ConnectorDocument;
 use tagma_slots::SlotDocument;
-use tagma_sql::{analyse::sql_named_tags, guard::check_text, sql_warnings};
+use tagma_sql::{
+    analyse::sql_named_tags,
+    guard::{check_new_text, check_text},
+    sql_warnings,
+};
 
 /// Where local times lie of which no document says the zone: the cluster's is not known here.
 const ZONE: &str = "UTC";
@@ -45,7 +49,12 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
             && !tag.sql.is_empty()
         {
             let located = |text: String| format!("{whose}: `sql`: {text}");
-            match check_text(&tag.sql) {
+            let written: &str = if tag.is_written_in_sql() {
+                &tag.sql
+            } else {
+                ""
+            };
+            match check_new_text(written, true).and_then(|()| check_text(&tag.sql)) {
                 Ok(()) => {
                     let warnings = defined.sql_warnings(&tag.sql);
                     found.warnings.extend(warnings.into_iter().map(located));

@@ -16,7 +16,7 @@ use super::ordered::ordered;
 use super::plan_cache::reads_instant;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
-use crate::guard::{read_ad_hoc_query, read_query};
+use crate::guard::{Today, read_ad_hoc_query, read_query_on};
 use crate::limits::stopping;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
 use crate::planning::written_plan;
@@ -47,10 +47,11 @@ pub(super) async fn planned(
     context: &SessionContext,
     question: &Question,
 ) -> Result<PlannedQuery, Error> {
+    let today = Today::at(question.as_of, question.zone);
     let (query, mut postgres_types) = match question.tag {
-        Some(_) => (read_query(&question.sql)?, None),
+        Some(_) => (read_query_on(&question.sql, today)?, None),
         None => {
-            let read = read_ad_hoc_query(&question.sql, &|| table_columns(question))?;
+            let read = read_ad_hoc_query(&question.sql, &|| table_columns(question), today)?;
             (read.query, read.postgres_types)
         }
     };

@@ -15,5 +15,6 @@ mod pushdown;
 mod ranks;
 mod same;
 mod scan_fallback;
+mod scripts;
 mod shared_groups;
 mod translation;

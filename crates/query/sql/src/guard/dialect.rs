@@ -45,18 +45,20 @@ struct OutOfSteps;
 
 /// Parses the SQL of a user within limits on depth and work.
 pub(super) fn parse(tokens: Vec<TokenWithSpan>) -> Result<Vec<Statement>, ParserError> {
-    parse_limited(tokens, false)
+    parse_with(tokens, false, |parser| parser.parse_statements())
 }
 
 /// As [`parse`], for the dialect `postgres`.
 pub(super) fn parse_postgres(tokens: Vec<TokenWithSpan>) -> Result<Vec<Statement>, ParserError> {
-    parse_limited(tokens, true)
+    parse_with(tokens, true, |parser| parser.parse_statements())
 }
 
-fn parse_limited(
+/// Calls `read` with a parser that has those limits.
+pub(super) fn parse_with<T>(
     tokens: Vec<TokenWithSpan>,
     is_postgres: bool,
-) -> Result<Vec<Statement>, ParserError> {
+    read: fn(&mut Parser) -> Result<T, ParserError>,
+) -> Result<T, ParserError> {
     let dialect = TagmaDialect {
         steps_left: Cell::new(Some(STEPS_MAX)),
         is_postgres,
@@ -64,7 +66,7 @@ fn parse_limited(
     let mut parser = Parser::new(&dialect)
         .with_recursion_limit(PARSER_DEPTH)
         .with_tokens_with_locations(tokens);
-    match catch_unwind(AssertUnwindSafe(|| parser.parse_statements())) {
+    match catch_unwind(AssertUnwindSafe(|| read(&mut parser))) {
         Ok(parsed) => parsed,
         Err(cause) if cause.is::<OutOfSteps>() => Err(ParserError::ParserError(
             "it takes too many steps: look for a syntax error in its innermost parentheses".into(),

@@ -15,6 +15,7 @@ use super::error::{Error, place_of, refused};
 use super::read::rewritten;
 use super::rewrite::Rewriter;
 use super::syntax::{call, nested, normalized, plain_name, take};
+use super::variables::Today;
 use super::views::WithScopes;
 use super::walk::{Node, Step, walk_expr, walk_query};
 
@@ -95,7 +96,7 @@ struct Definition {
 
 impl Definition {
     fn parse(sql: &str) -> Result<Self, Error> {
-        let query = rewritten(sql)?;
+        let query = rewritten(sql, Today::ANY)?;
         if let SetExpr::Select(select) = &*query.body
             && let [SelectItem::ExprWithAlias { expr, .. }] = select.projection.as_slice()
             && let [table] = tables_of(select, &WithScopes::default()).as_slice()

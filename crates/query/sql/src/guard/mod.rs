@@ -28,6 +28,7 @@ mod postgres;
 mod queries;
 mod read;
 mod rewrite;
+mod script;
 mod size;
 #[cfg(test)]
 mod size_tests;
@@ -39,6 +40,7 @@ mod tokens;
 mod translate;
 mod unique_names;
 mod using;
+mod variables;
 mod views;
 pub(crate) mod walk;
 
@@ -46,13 +48,14 @@ pub use self::error::{Error, Place};
 pub(crate) use self::metrics::called_metric;
 pub use self::parameters::{ParameterType, ParameterizedSql, ScalarType};
 pub use self::postgres::{POSTGRES, declare_postgres};
-pub use self::read::check_text;
+pub use self::read::{check_new_text, check_text};
 pub(crate) use self::read::{
-    default_dialect_changes, read_ad_hoc_query, read_allowed_forms, read_query,
+    default_dialect_changes, read_ad_hoc_query, read_allowed_forms, read_query, read_query_on,
     read_with_placeholders, text_warnings, translate_ad_hoc_query,
 };
 pub(crate) use self::unique_names::{
     make_casts_visible, make_names_unique, quoted_names, sorts_by_position,
 };
 pub(crate) use self::using::{check_bare_names, resolve_using};
+pub(crate) use self::variables::Today;
 pub(crate) use self::views::WithScopes;

@@ -1,15 +1,17 @@
 //! From text to a query of the allowed forms.
 
 use sqlparser::ast::{Expr, Query, Statement};
+use tagma_core::meanings::MeaningChange;
 use tagma_core::sql_text::{DEFAULT_DIALECT, SqlDialect};
 use tagma_core::sql_views::split_views;
 
-use super::error::{self, Error};
+use super::error::{self, Error, Place, refused};
 use super::metadata::{self, TableList};
 use super::syntax::{arguments, is_placeholder, plain_name, string};
 use super::translate::{DialectChanges, portability_warnings, translate, translate_default};
+use super::variables::{self, InStrings, Today};
 use super::walk::{Node, Step, walk_query};
-use super::{allowed, dialect, metrics, postgres, rewrite, size, tables, tokens, views};
+use super::{allowed, dialect, metrics, postgres, rewrite, script, size, tables, tokens, views};
 
 /// Whether `sql` is one query of the allowed forms, whatever tables there are.
 ///
@@ -21,14 +23,55 @@ pub fn check_text(sql: &str) -> Result<(), Error> {
     read_query(sql).map(drop)
 }
 
-/// Reads `sql` as one query of the allowed forms, rewritten for planning.
+/// Checks what only SQL that a user has just written must satisfy. A stored tag keeps its result.
+///
+/// # Errors
+/// It has an unknown placeholder, or workers of version 0.5.0 would read it differently and
+/// `has_new_meanings` is false.
+pub fn check_new_text(sql: &str, has_new_meanings: bool) -> Result<(), Error> {
+    let has_dates = has_dates(sql, InStrings::AllBound)?;
+    if has_new_meanings || !(has_dates || is_script(sql)) {
+        return Ok(());
+    }
+    let instead = "finish the upgrade to feature level 9 first";
+    Err(refused(
+        "a date variable or a script",
+        Place::default(),
+        instead,
+    ))
+}
+
+fn has_dates(sql: &str, in_strings: InStrings) -> Result<bool, Error> {
+    let sql = split_views(sql).1;
+    let query = SqlDialect::declaration(sql).map_or(sql, |(_, query)| query);
+    Ok(variables::bind(query, SqlDialect::split(sql).0, Today::ANY, in_strings)?.1)
+}
+
+/// Whether reading `sql` as a script changes it.
+fn is_script(sql: &str) -> bool {
+    let (dialect, query) = SqlDialect::split(sql);
+    let as_written = || {
+        let tokens = tokens::tokens(query, dialect, &mut Vec::new()).ok()?;
+        let mut query = only_query(dialect::parse(tokens).ok()?).ok()?;
+        rewrite::limit_depth(&mut query).ok().map(|()| query)
+    };
+    dialect == Some(SqlDialect::Spark)
+        && parsed(sql, Today::ANY, &mut Vec::new()).is_ok_and(|own| Some(own.1) != as_written())
+}
+
+/// As [`read_query_on`], for a query that is only analyzed. It must not be run.
+pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
+    read_query_on(sql, Today::ANY)
+}
+
+/// Reads `sql` as one query of the allowed forms, rewritten for planning on the day `today`.
 ///
 /// Call it on a thread with at least 16 MiB of stack.
 ///
 /// # Errors
 /// [`Error`] says what is not allowed, where, and what to write instead.
-pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
-    let mut query = read_allowed_forms(sql)?;
+pub(crate) fn read_query_on(sql: &str, today: Today) -> Result<Box<Query>, Error> {
+    let mut query = allowed_forms(sql, today)?;
     tables::check(&mut query)?;
     size::check(&mut query)?;
     Ok(query)
@@ -36,9 +79,13 @@ pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
 
 /// As [`read_query`], without the size limits that only planning needs.
 pub(crate) fn read_allowed_forms(sql: &str) -> Result<Box<Query>, Error> {
+    allowed_forms(sql, Today::ANY)
+}
+
+fn allowed_forms(sql: &str, today: Today) -> Result<Box<Query>, Error> {
     let (declared, sql) = split_views(sql);
-    let mut query = rewritten(sql)?;
-    views::inline(&mut query, &declared)?;
+    let mut query = rewritten(sql, today)?;
+    views::inline(&mut query, &declared, today)?;
     allowed::check(&mut query, false)?;
     Ok(query)
 }
@@ -48,7 +95,7 @@ pub(crate) fn translate_ad_hoc_query(
     sql: &str,
     visible: &TableList<'_>,
 ) -> Result<Box<Query>, Error> {
-    Ok(translated(sql, visible)?.0.query)
+    Ok(translated(sql, visible, Today::ANY)?.0.query)
 }
 
 /// A query that is not a tag's, rewritten for planning.
@@ -59,10 +106,17 @@ pub(crate) struct AdHocQuery {
     pub(crate) postgres_types: Option<Vec<(String, u32)>>,
 }
 
-/// As [`read_query`], and also allows `version()`, the dialect `postgres`, and an
+/// As [`read_query_on`], and also allows `version()`, the dialect `postgres`, and an
 /// `information_schema` that lists `visible`.
-pub(crate) fn read_ad_hoc_query(sql: &str, visible: &TableList<'_>) -> Result<AdHocQuery, Error> {
-    let mut read = expanded(sql, visible)?;
+pub(crate) fn read_ad_hoc_query(
+    sql: &str,
+    visible: &TableList<'_>,
+    today: Today,
+) -> Result<AdHocQuery, Error> {
+    if SqlDialect::declaration(split_views(sql).1).is_some() {
+        check_new_text(sql, true)?;
+    }
+    let mut read = expanded(sql, visible, today)?;
     allowed::check(&mut read.query, false)?;
     Ok(read)
 }
@@ -74,7 +128,7 @@ pub(crate) fn read_with_placeholders(
     visible: &TableList<'_>,
     has_text_arguments: bool,
 ) -> Result<Box<Query>, Error> {
-    let mut query = expanded(sql, visible)?.query;
+    let mut query = expanded(sql, visible, Today::ANY)?.query;
     metrics::replace_with_numbers(&mut query)?;
     allowed::check(&mut query, true)?;
     walk_query(&mut query, &mut |step| {
@@ -95,20 +149,22 @@ pub(crate) fn read_with_placeholders(
 fn translated<'a>(
     sql: &str,
     visible: &'a TableList<'a>,
+    today: Today,
 ) -> Result<(AdHocQuery, Option<postgres::Translator<'a>>), Error> {
     let (declared, sql) = split_views(sql);
     let (mut query, postgres_types, translator) = match postgres::declared_query(sql) {
         Some(sql) => {
-            let (statements, mut translator) = postgres::parse(sql, visible)?;
+            let (sql, _) = variables::bind(sql, None, today, InStrings::KnownBound)?;
+            let (statements, mut translator) = postgres::parse(&sql, visible)?;
             let mut query = only_query(statements)?;
             let types = translator.translate(&mut query)?;
             rewrite::rewrite(&mut query)?;
             (query, Some(types), Some(translator))
         }
-        None => (rewritten(sql)?, None, None),
+        None => (rewritten(sql, today)?, None, None),
     };
     metrics::expand(&mut query, &declared)?;
-    views::inline(&mut query, &declared)?;
+    views::inline(&mut query, &declared, today)?;
     let read = AdHocQuery {
         query,
         postgres_types,
@@ -117,8 +173,8 @@ fn translated<'a>(
 }
 
 /// An ad-hoc query with its views replaced by their rows.
-fn expanded(sql: &str, visible: &TableList<'_>) -> Result<AdHocQuery, Error> {
-    let (mut read, translator) = translated(sql, visible)?;
+fn expanded(sql: &str, visible: &TableList<'_>, today: Today) -> Result<AdHocQuery, Error> {
+    let (mut read, translator) = translated(sql, visible, today)?;
     // Views count as tables, which bounds their expansion.
     tables::check(&mut read.query)?;
     size::check(&mut read.query)?;
@@ -132,7 +188,7 @@ fn expanded(sql: &str, visible: &TableList<'_>) -> Result<AdHocQuery, Error> {
 /// The warnings that follow from the text of `sql` alone; none if it cannot be parsed.
 pub(crate) fn text_warnings(sql: &str) -> Vec<String> {
     let mut warnings = Vec::new();
-    if let Ok((None, mut query)) = parsed(split_views(sql).1, &mut warnings)
+    if let Ok((None, mut query)) = parsed(split_views(sql).1, Today::ANY, &mut warnings)
         && rewrite::limit_depth(&mut query).is_ok()
     {
         warnings.extend(portability_warnings(&mut query).unwrap_or_default());
@@ -142,14 +198,18 @@ pub(crate) fn text_warnings(sql: &str) -> Vec<String> {
 
 /// What the default dialect changes in `sql`, whether or not `sql` declares it.
 pub(crate) fn default_dialect_changes(sql: &str) -> DialectChanges {
-    match parsed(split_views(sql).1, &mut Vec::new()) {
+    let mut found = match parsed(split_views(sql).1, Today::ANY, &mut Vec::new()) {
         Ok((None, mut query)) => translate_default(&mut query).unwrap_or_default(),
         _ => DialectChanges::default(),
+    };
+    if has_dates(sql, InStrings::KnownBound) == Ok(true) {
+        found.changes.insert(MeaningChange::DateVariable);
     }
+    found
 }
 
-pub(super) fn rewritten(sql: &str) -> Result<Box<Query>, Error> {
-    let (dialect, mut query) = parsed(sql, &mut Vec::new())?;
+pub(super) fn rewritten(sql: &str, today: Today) -> Result<Box<Query>, Error> {
+    let (dialect, mut query) = parsed(sql, today, &mut Vec::new())?;
     if let Some(dialect) = dialect {
         translate(&mut query, dialect)?;
     } else if sql.starts_with(DEFAULT_DIALECT) {
@@ -159,11 +219,16 @@ pub(super) fn rewritten(sql: &str) -> Result<Box<Query>, Error> {
     Ok(query)
 }
 
-/// The declared dialect, and the query as it is written.
+/// The declared dialect, and the query as it is written, with the values of its variables.
 fn parsed(
     sql: &str,
+    today: Today,
     warnings: &mut Vec<String>,
 ) -> Result<(Option<SqlDialect>, Box<Query>), Error> {
+    let in_strings = match SqlDialect::declaration(sql) {
+        Some(_) => InStrings::KnownBound,
+        None => InStrings::Text,
+    };
     let (dialect, sql) = match sql.strip_prefix(DEFAULT_DIALECT) {
         Some(query) => (None, query),
         None => SqlDialect::split(sql),
@@ -173,9 +238,17 @@ fn parsed(
         let reason = reason.unwrap_or_else(|| "it declares two dialects: keep one".to_owned());
         return Err(Error::Syntax { reason });
     }
-    let tokens = tokens::tokens(sql, dialect, warnings)?;
-    let statements = dialect::parse(tokens).map_err(error::syntax)?;
-    Ok((dialect, only_query(statements)?))
+    let (sql, has_dates) = variables::bind(sql, dialect, today, in_strings)?;
+    let tokens = tokens::tokens(&sql, dialect, warnings)?;
+    let mut query = match dialect {
+        Some(SqlDialect::Spark) => script::read(tokens)?,
+        _ => only_query(dialect::parse(tokens).map_err(error::syntax)?)?,
+    };
+    if has_dates {
+        rewrite::limit_depth(&mut query)?;
+        variables::mark_clock(&mut query)?;
+    }
+    Ok((dialect, query))
 }
 
 fn only_query(mut statements: Vec<Statement>) -> Result<Box<Query>, Error> {

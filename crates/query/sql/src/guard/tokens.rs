@@ -1,15 +1,15 @@
 //! Limits that hold before the parser runs.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use sqlparser::dialect::GenericDialect;
 use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 use tagma_core::limits::{SEGMENT_DEPTH_MAX, SEGMENT_NODES_MAX, SEGMENT_TEXT_BYTES_MAX};
 use tagma_core::sql_text::SqlDialect;
 
 use super::error::Error;
-use super::translate::dialect_tokens;
+use super::translate::{dialect_tokens, written_tokens};
 
 /// Set operations of one query: the parser nests them.
 const SET_OPERATIONS_MAX: usize = 64;
@@ -26,20 +26,16 @@ pub(super) fn tokens(
     dialect: Option<SqlDialect>,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<TokenWithSpan>, Error> {
-    if sql.len() > SEGMENT_TEXT_BYTES_MAX {
-        return Err(Error::TooLong {
-            bytes: sql.len(),
-            max: SEGMENT_TEXT_BYTES_MAX,
-        });
+    check_length(sql)?;
+    let mut tokens = written_tokens(sql, dialect)?;
+    for own in &mut tokens {
+        if let Token::NationalStringLiteral(text) = &own.token {
+            own.token = Token::SingleQuotedString(text.clone());
+        }
     }
-    let tokens = match dialect {
-        Some(dialect) => dialect_tokens(sql, dialect, warnings)?,
-        None => Tokenizer::new(&GenericDialect {}, sql)
-            .tokenize_with_location()
-            .map_err(|e| Error::Syntax {
-                reason: e.to_string(),
-            })?,
-    };
+    if let Some(dialect) = dialect {
+        tokens = dialect_tokens(tokens, dialect, warnings)?;
+    }
     let count = count_tokens(&tokens);
     if count > SEGMENT_NODES_MAX {
         return Err(Error::TooMany {
@@ -50,6 +46,44 @@ pub(super) fn tokens(
     check_nesting(&tokens)?;
     check_types(&tokens)?;
     Ok(tokens)
+}
+
+pub(super) fn check_length(sql: &str) -> Result<(), Error> {
+    if sql.len() > SEGMENT_TEXT_BYTES_MAX {
+        return Err(Error::TooLong {
+            bytes: sql.len(),
+            max: SEGMENT_TEXT_BYTES_MAX,
+        });
+    }
+    Ok(())
+}
+
+/// The tokens as they are written, each with its bytes in `sql`.
+pub(super) fn located_tokens(
+    sql: &str,
+    dialect: Option<SqlDialect>,
+) -> Result<Vec<(Range<usize>, TokenWithSpan)>, Error> {
+    let mut offsets = offsets(sql);
+    let mut start = 0;
+    let located = written_tokens(sql, dialect)?.into_iter().map(|token| {
+        let end = offsets.find(|(location, _)| *location >= token.span.end);
+        let end = end.map_or(sql.len(), |(_, offset)| offset);
+        (std::mem::replace(&mut start, end)..end, token)
+    });
+    Ok(located.collect())
+}
+
+/// The location of each character as the tokenizer counts it, and its byte offset.
+pub(super) fn offsets(text: &str) -> impl Iterator<Item = (Location, usize)> {
+    let mut next = Location::new(1, 1);
+    text.char_indices().map(move |(offset, letter)| {
+        let own = next;
+        next = match letter {
+            '\n' => Location::new(own.line + 1, 1),
+            _ => Location::new(own.line, own.column + 1),
+        };
+        (own, offset)
+    })
 }
 
 /// The number of tokens. An `IN` list of literals counts without its commas, and once however often

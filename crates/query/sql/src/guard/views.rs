@@ -10,6 +10,7 @@ use super::queries::check_table;
 use super::read::rewritten;
 use super::syntax::normalized;
 use super::tables::TABLES_MAX;
+use super::variables::Today;
 use super::walk::{Node, Step, walk_query};
 use crate::session::{CATALOG, SCHEMA};
 
@@ -60,12 +61,13 @@ type Views<'a> = BTreeMap<&'a str, String>;
 
 /// Replaces each reference to one of `views` with its query. That query is not searched for views,
 /// so a view can read the table whose name it has.
-pub(super) fn inline(query: &mut Query, views: &Views<'_>) -> Result<(), Error> {
+pub(super) fn inline(query: &mut Query, views: &Views<'_>, today: Today) -> Result<(), Error> {
     if views.is_empty() {
         return Ok(());
     }
     let mut inliner = Inliner {
         views,
+        today,
         scopes: WithScopes::default(),
         references: 0,
     };
@@ -88,6 +90,7 @@ pub(super) fn inline(query: &mut Query, views: &Views<'_>) -> Result<(), Error> 
 
 struct Inliner<'a> {
     views: &'a Views<'a>,
+    today: Today,
     scopes: WithScopes,
     references: usize,
 }
@@ -116,12 +119,7 @@ impl Inliner<'_> {
                 place: place_of(name),
             });
         }
-        let alias = alias.clone().unwrap_or_else(|| TableAlias {
-            explicit: true,
-            name: view.clone(),
-            columns: Vec::new(),
-            at: None,
-        });
+        let alias = alias.clone().unwrap_or_else(|| table_alias(view.clone()));
         *table = TableFactor::Derived {
             lateral: false,
             subquery: self.view_query(sql)?,
@@ -133,7 +131,7 @@ impl Inliner<'_> {
 
     /// A view reads its own tables, even where a `WITH` query has the name of one.
     fn view_query(&self, sql: &str) -> Result<Box<Query>, Error> {
-        let mut query = rewritten(sql)?;
+        let mut query = rewritten(sql, self.today)?;
         walk_query(&mut query, &mut |step| {
             if let Step::Enter(Node::Table(TableFactor::Table { name, .. })) = step
                 && self.scopes.defines(name)
@@ -144,6 +142,15 @@ impl Inliner<'_> {
             Ok(())
         })?;
         Ok(query)
+    }
+}
+
+pub(super) fn table_alias(name: Ident) -> TableAlias {
+    TableAlias {
+        explicit: true,
+        name,
+        columns: Vec::new(),
+        at: None,
     }
 }
 

@@ -19,7 +19,7 @@ use crate::analyse::{
 use crate::arrow_types::ONEID;
 use crate::errors::kind_of;
 use crate::global::{Binding, CachedTag, PlanCache, Question, with_filtered_scans};
-use crate::guard::read_query;
+use crate::guard::{Today, read_query_on};
 use crate::limits::stopping;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
 use crate::planning::written_plan;
@@ -111,7 +111,8 @@ async fn logical_plan(
     session: &SessionSpec,
     (widest, stop): (Reach, &Stop),
 ) -> Result<(SessionContext, LogicalPlan, TagQuery), Error> {
-    let mut query = read_query(&spec.sql).map_err(|source| Error::Refused {
+    let today = Today::at(session.as_of, session.zone);
+    let mut query = read_query_on(&spec.sql, today).map_err(|source| Error::Refused {
         tag: spec.name.clone(),
         source,
     })?;

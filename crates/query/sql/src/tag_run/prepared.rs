@@ -31,7 +31,7 @@ use super::job::TagSpec;
 use super::plan::{physical, unplanned};
 use super::rows::Rows;
 use crate::analyse::{Reach, check_written, describe};
-use crate::guard::read_query;
+use crate::guard::{Today, read_query_on};
 use crate::planning::written_plan;
 use crate::runtime::on_deep_stack;
 use crate::session::{SessionSpec, ShardAt, SqlRuntime, Stop, build_session};
@@ -91,7 +91,8 @@ impl PreparedTag {
         session: SessionSpec,
         stop: Stop,
     ) -> Result<Self, Error> {
-        let query = read_query(&spec.sql).map_err(|source| Error::Refused {
+        let today = Today::at(session.as_of, session.zone);
+        let query = read_query_on(&spec.sql, today).map_err(|source| Error::Refused {
             tag: spec.name.clone(),
             source,
         })?;

@@ -12,7 +12,7 @@ use tagma_core::OneId;
 use super::error::Error;
 use super::job::TagSpec;
 use super::plan::{physical_in_order, unplanned};
-use crate::guard::read_query;
+use crate::guard::{Today, read_query_on};
 use crate::planning::written_plan;
 use crate::runtime::on_deep_stack;
 use crate::session::{ShardAt, SqlRuntime, Stop, build_session};
@@ -48,7 +48,8 @@ pub async fn scan_rows(
     session.tables.clear();
     let (runtime, own, stop) = (runtime.clone(), spec.clone(), stop.clone());
     let planning = on_deep_stack(async move {
-        let query = read_query(&own.sql).map_err(|source| Error::Refused {
+        let today = Today::at(session.as_of, session.zone);
+        let query = read_query_on(&own.sql, today).map_err(|source| Error::Refused {
             tag: own.name.clone(),
             source,
         })?;

@@ -7,26 +7,28 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use datafusion::common::{DFSchema, DataFusionError, Result, internal_err};
+use datafusion::common::{DFSchema, DataFusionError, Result, ScalarValue, internal_err};
 use datafusion::execution::SessionState;
 use datafusion::functions_aggregate::bool_and_or::bool_or_udaf;
 use datafusion::logical_expr::expr::AggregateFunction;
 use datafusion::logical_expr::utils::{conjunction, disjunction, split_conjunction_owned};
+use datafusion::logical_expr::var_provider::VarType;
 use datafusion::logical_expr::{
     Aggregate, Expr, LogicalPlan, LogicalPlanBuilder, Sort, ident, lit,
 };
 use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use datafusion::physical_plan::ExecutionPlan;
+use tagma_core::AsOf;
 
 use super::job::TagSpec;
 use super::row_steps::{RowSteps, TagColumns, simplified, simplifier};
 use super::shape::{LogicalStep, TagShape};
 use crate::analyse::{VALUE, check_type, check_written};
 use crate::arrow_types::ONEID;
-use crate::guard::read_query;
+use crate::guard::{Today, read_query_on};
 use crate::lowering::{Consumer, physical_plan, with_blocks};
 use crate::planning::written_plan_in;
-use crate::session::Stop;
+use crate::session::{AS_OF, Stop};
 
 /// With up to this many different conditions, the scan skips the rows that match none of them.
 const PUSHED_ALTERNATIVES_MAX: usize = 8;
@@ -67,7 +69,15 @@ pub(super) async fn shared_plan(
 }
 
 async fn analyzed_shape(state: &SessionState, spec: &TagSpec) -> Result<TagShape> {
-    let query = read_query(&spec.sql).map_err(external)?;
+    let variables = state
+        .execution_props()
+        .get_var_provider(VarType::UserDefined);
+    let now = variables.map(|own| own.get_value(vec![AS_OF.to_owned()]));
+    let Some(Ok(ScalarValue::TimestampMicrosecond(Some(now), _))) = now else {
+        return internal_err!("the session has no `as_of`");
+    };
+    let today = Today::at(AsOf(now), spec.zone);
+    let query = read_query_on(&spec.sql, today).map_err(external)?;
     let written = written_plan_in(state, query).await?;
     check_written(&written).map_err(external)?;
     let analyzer = state.analyzer();

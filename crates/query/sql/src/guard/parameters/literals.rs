@@ -5,6 +5,7 @@ use tagma_core::sql_text::{SqlDialect, string_literal};
 use tagma_core::time::{TimestampText, parse_date, parse_timestamp, print_timestamp};
 
 use super::types::{ParameterType, ScalarType};
+use crate::guard::variables::PLACEHOLDER;
 use crate::session::postgres::interval_text;
 
 /// The SQL of a value; `None` if the text is not a value of the type.
@@ -90,11 +91,15 @@ fn scalar(of_type: ScalarType, value: Option<&str>, dialect: Option<SqlDialect>)
     })
 }
 
-/// Spark and MySQL read a backslash as an escape.
+/// Spark and MySQL read a backslash as an escape. `N` keeps a value from being read as a variable.
 fn quoted(text: &str, dialect: Option<SqlDialect>) -> String {
+    let mark = if PLACEHOLDER.is_match(text) { "N" } else { "" };
     match dialect {
-        None => string_literal(text),
-        Some(_) => format!("'{}'", text.replace('\\', "\\\\").replace('\'', "\\'")),
+        None => format!("{mark}{}", string_literal(text)),
+        Some(_) => format!(
+            "{mark}'{}'",
+            text.replace('\\', "\\\\").replace('\'', "\\'")
+        ),
     }
 }
 

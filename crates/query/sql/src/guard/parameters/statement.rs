@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tagma_core::limits::{SEGMENT_NODES_MAX, SEGMENT_TEXT_BYTES_MAX};
 use tagma_core::sql_text::SqlDialect;
 use tagma_core::sql_views::split_views;
@@ -13,7 +13,7 @@ use super::literals::{array_elements, literal, sample};
 use super::types::{ParameterType, ScalarType};
 use crate::guard::error::Error;
 use crate::guard::postgres::declared_query;
-use crate::guard::tokens::tokens;
+use crate::guard::tokens::{offsets, tokens};
 
 /// Texts with which a statement is planned in place of a string parameter, in the order in which
 /// to try them. Some functions require a literal unit, and NULL compares with every type.
@@ -66,8 +66,10 @@ impl<'a> ParameterizedSql<'a> {
                 Token::RParen => drop(open.pop()),
                 _ => {}
             }
-            let Token::Placeholder(name) = &token.token else {
-                continue;
+            let name = match &token.token {
+                // `$` alone starts a variable.
+                Token::Placeholder(name) if name != "$" => name,
+                _ => continue,
             };
             unnumbered += usize::from(name == "?");
             let number = if name == "?" {
@@ -300,19 +302,6 @@ fn number_of(name: &str) -> Result<usize, Error> {
                 "`{name:.40}` is not one: write $1, $2 and so on, or ?"
             ))
         })
-}
-
-/// The location of each character as the tokenizer counts it, and its byte offset.
-fn offsets(text: &str) -> impl Iterator<Item = (Location, usize)> {
-    let mut next = Location::new(1, 1);
-    text.char_indices().map(move |(offset, letter)| {
-        let own = next;
-        next = match letter {
-            '\n' => Location::new(own.line + 1, 1),
-            _ => Location::new(own.line, own.column + 1),
-        };
-        (own, offset)
-    })
 }
 
 /// The keyword before the parenthesis with which `before` ends.

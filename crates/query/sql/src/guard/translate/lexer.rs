@@ -7,7 +7,7 @@ use sqlparser::dialect::{Dialect, GenericDialect, MySqlDialect};
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer};
 use tagma_core::sql_text::SqlDialect;
 
-use crate::guard::error::{Error, refused};
+use crate::guard::error::{Error, refused, syntax};
 
 #[derive(Debug)]
 struct Lexer(SqlDialect);
@@ -50,19 +50,26 @@ impl Dialect for Lexer {
     }
 }
 
-/// Tokenizes `sql`, and adds a warning for each backslash that the dialect drops.
-pub(in crate::guard) fn dialect_tokens(
+/// The tokens of `sql`, including whitespace. The strings of a dialect still have their escapes.
+pub(in crate::guard) fn written_tokens(
     sql: &str,
+    dialect: Option<SqlDialect>,
+) -> Result<Vec<TokenWithSpan>, Error> {
+    let lexer = dialect.map(Lexer);
+    let mut tokenizer = match &lexer {
+        Some(lexer) => Tokenizer::new(lexer, sql).with_unescape(false),
+        None => Tokenizer::new(&GenericDialect {}, sql),
+    };
+    let tokens = tokenizer.tokenize_with_location();
+    tokens.map_err(|error| syntax(error.into()))
+}
+
+/// Translates the tokens, and adds a warning for each backslash that the dialect drops.
+pub(in crate::guard) fn dialect_tokens(
+    written: Vec<TokenWithSpan>,
     dialect: SqlDialect,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<TokenWithSpan>, Error> {
-    let lexer = Lexer(dialect);
-    let written = Tokenizer::new(&lexer, sql)
-        .with_unescape(false)
-        .tokenize_with_location()
-        .map_err(|error| Error::Syntax {
-            reason: error.to_string(),
-        })?;
     let is_mysql = dialect == SqlDialect::MySql;
     let mut tokens: Vec<TokenWithSpan> = Vec::new();
     for TokenWithSpan { token, span } in written {

@@ -16,6 +16,6 @@ mod whole_days;
 
 pub(crate) use self::default_dialect::DialectChanges;
 pub(super) use self::default_dialect::translate_default;
-pub(super) use self::lexer::dialect_tokens;
+pub(super) use self::lexer::{dialect_tokens, written_tokens};
 pub(super) use self::portability::portability_warnings;
 pub(super) use self::query::translate;
