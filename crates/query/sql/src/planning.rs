@@ -13,8 +13,8 @@ use futures::FutureExt;
 use sqlparser::ast::{Query, Statement};
 
 use crate::guard::{
-    self, check_bare_names, make_casts_visible, make_names_unique, quoted_names, resolve_using,
-    sorts_by_position,
+    self, check_bare_names, make_casts_visible, make_names_unique, mark_spark_operands,
+    quoted_names, resolve_aliases, resolve_using, sorts_by_position,
 };
 use crate::session::{corrected, shadowed_outer_names, unnest_joins};
 
@@ -41,7 +41,16 @@ pub(crate) async fn written_plan_in(
     mut query: Box<Query>,
 ) -> Result<LogicalPlan> {
     let invalid = |error: guard::Error| DataFusionError::Plan(error.to_string());
+    let spark = mark_spark_operands(&mut query).map_err(invalid)?;
+    let with_sorts = spark.reads_input_order.then(|| keeping_sorts(state));
+    let state = with_sorts.as_deref().unwrap_or(state);
     resolve_using(&mut query, false, &|probe| columns_of(state, probe)).map_err(invalid)?;
+    if spark.has_select {
+        // Each of the two can need the other to plan a subquery.
+        resolve_aliases(&mut query, &|probe| columns_of(state, probe)).map_err(invalid)?;
+        resolve_using(&mut query, false, &|probe| columns_of(state, probe)).map_err(invalid)?;
+        mark_spark_operands(&mut query).map_err(invalid)?;
+    }
     let mut plan = state.statement_to_plan(statement(query.clone())).await;
     // An operator cannot find the type of a column that USING has merged.
     if plan
@@ -74,6 +83,14 @@ pub(crate) async fn written_plan_in(
         .with_allow_statements(false);
     read_only.verify_plan(&plan)?;
     corrected(unnest_joins(plan)?, state)
+}
+
+/// `state`, in which planning does not drop the ORDER BY of a subquery.
+fn keeping_sorts(state: &SessionState) -> Box<SessionState> {
+    let mut state = Box::new(state.clone());
+    let parser = &mut state.config_mut().options_mut().sql_parser;
+    parser.enable_subquery_sort_elimination = false;
+    state
 }
 
 fn statement(query: Box<Query>) -> DfStatement {

@@ -1,62 +1,65 @@
 //! Whose value is it? Whether a column of a result is the OneID of a person, as a table has it,
 //! however many people were looked at.
 
-use datafusion::common::JoinType;
-use datafusion::logical_expr::{Distinct, Expr, Join, LogicalPlan};
+use datafusion::common::DFSchema;
+use datafusion::common::JoinType::{RightAnti, RightSemi};
+use datafusion::logical_expr::{Distinct, Expr, LogicalPlan};
 
 use super::keys::common_keys;
 use crate::arrow_types::ONEID;
 use crate::owners::unaliased;
 
-/// Whether column `number` of `plan` is the column `oneid` of a table, unchanged.
-pub(super) fn is_person(plan: &LogicalPlan, number: usize) -> bool {
-    match plan {
-        LogicalPlan::TableScan(scan) => {
-            let field = scan.projected_schema.fields().get(number);
-            field.is_some_and(|field| field.name() == ONEID)
-        }
-        LogicalPlan::Projection(projection) => {
-            is_column_of(&projection.input, projection.expr.get(number))
-        }
+/// For each column of `plan`, whether it is the column `oneid` of a table, unchanged.
+pub(super) fn person_columns(plan: &LogicalPlan) -> Vec<bool> {
+    let inputs = Vec::from_iter(plan.inputs().into_iter().map(person_columns));
+    let is = |expr: &Expr| is_person(expr, plan.inputs()[0].schema(), &inputs[0]);
+    let fields = plan.schema().fields();
+    let mut found = match plan {
+        LogicalPlan::TableScan(_) => fields.iter().map(|field| field.name() == ONEID).collect(),
+        LogicalPlan::Projection(projection) => projection.expr.iter().map(is).collect(),
+        LogicalPlan::Distinct(Distinct::On(on)) => on.select_expr.iter().map(is).collect(),
         LogicalPlan::Aggregate(aggregate) => {
-            let key = common_keys(aggregate)
-                .into_iter()
-                .find(|(own, _)| *own == number);
-            is_column_of(&aggregate.input, key.map(|(_, key)| key))
+            let keys = common_keys(aggregate);
+            let is_key = |number| keys.iter().any(|(own, key)| *own == number && is(key));
+            (0..fields.len()).map(is_key).collect()
         }
         LogicalPlan::Unnest(unnest) => {
-            let source = unnest.dependency_indices.get(number);
-            source.is_some_and(|source| is_person(&unnest.input, *source))
+            let sources = unnest.dependency_indices.iter();
+            sources.map(|source| inputs[0][*source]).collect()
         }
-        LogicalPlan::Filter(filter) => is_person(&filter.input, number),
-        LogicalPlan::Sort(sort) => is_person(&sort.input, number),
-        LogicalPlan::Limit(limit) => is_person(&limit.input, number),
-        LogicalPlan::SubqueryAlias(alias) => is_person(&alias.input, number),
+        LogicalPlan::Union(_) => {
+            let is_in_all = |number: usize| inputs.iter().all(|input| input[number]);
+            (0..fields.len()).map(is_in_all).collect()
+        }
+        LogicalPlan::Join(join) if [RightSemi, RightAnti].contains(&join.join_type) => {
+            inputs[1].clone()
+        }
         // What a window adds comes after the columns of its input.
-        LogicalPlan::Window(window) => is_person(&window.input, number),
-        LogicalPlan::Distinct(Distinct::All(input)) => is_person(input, number),
-        LogicalPlan::Distinct(Distinct::On(on)) => {
-            is_column_of(&on.input, on.select_expr.get(number))
-        }
-        LogicalPlan::Union(union) => union.inputs.iter().all(|input| is_person(input, number)),
-        LogicalPlan::Join(join) => is_person_of_join(join, number),
-        _ => false,
-    }
-}
-
-fn is_column_of(input: &LogicalPlan, expr: Option<&Expr>) -> bool {
-    let Some(Expr::Column(column)) = expr.map(unaliased) else {
-        return false;
+        LogicalPlan::Window(_)
+        | LogicalPlan::Filter(_)
+        | LogicalPlan::Sort(_)
+        | LogicalPlan::Limit(_)
+        | LogicalPlan::SubqueryAlias(_)
+        | LogicalPlan::Distinct(Distinct::All(_))
+        | LogicalPlan::Join(_) => inputs.concat(),
+        _ => Vec::new(),
     };
-    let number = input.schema().maybe_index_of_column(column);
-    number.is_some_and(|number| is_person(input, number))
+    found.resize(fields.len(), false);
+    found
 }
 
-fn is_person_of_join(join: &Join, number: usize) -> bool {
-    let left = join.left.schema().fields().len();
-    match join.join_type {
-        JoinType::RightSemi | JoinType::RightAnti => is_person(&join.right, number),
-        _ if number < left => is_person(&join.left, number),
-        _ => is_person(&join.right, number - left),
+/// Whether `expr` is one of the `people` columns, or chooses among them, as after a FULL JOIN.
+fn is_person(expr: &Expr, schema: &DFSchema, people: &[bool]) -> bool {
+    let is = |choice: &Expr| is_person(choice, schema, people);
+    match unaliased(expr) {
+        Expr::Column(own) => schema.maybe_index_of_column(own).is_some_and(|n| people[n]),
+        Expr::ScalarFunction(call) => {
+            ["coalesce", "nvl"].contains(&call.name()) && call.args.iter().all(is)
+        }
+        Expr::Case(case) => {
+            let mut results = case.when_then_expr.iter().map(|(_, result)| &**result);
+            results.all(is) && case.else_expr.as_deref().is_none_or(is)
+        }
+        _ => false,
     }
 }

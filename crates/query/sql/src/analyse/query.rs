@@ -12,7 +12,7 @@ use super::error::{Error, not_local};
 use super::lists::{check_lists, check_times};
 use super::live::LiveForm;
 use super::local::rows_of;
-use super::person::is_person;
+use super::person::person_columns;
 use crate::arrow_types::ONEID;
 use crate::session::{Family, family, in_sql_terms};
 use crate::tables::PEOPLE;
@@ -63,7 +63,7 @@ pub(crate) fn reach(plan: &LogicalPlan) -> Result<Reach, Error> {
         Ok(()) => Ok(Reach::Person),
         Err(Error::NotLocal { .. }) => {
             let oneid = names(plan).iter().position(|name| *name == ONEID);
-            match oneid.is_some_and(|number| is_person(plan, number)) {
+            match oneid.is_some_and(|number| person_columns(plan)[number]) {
                 true => Ok(Reach::Everybody),
                 false => Err(Error::NoPerson),
             }

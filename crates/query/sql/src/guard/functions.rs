@@ -12,6 +12,7 @@ use tagma_core::segment::nearest;
 use super::aliases;
 use super::error::{Error, Place, place_of, refused};
 use super::metrics::METRIC;
+use super::spark::is_input_order;
 use crate::session::{UNSUPPORTED, aggregate_names, scalar_names, window_names};
 
 struct Names {
@@ -143,13 +144,15 @@ fn check_use(function: &Function, name: &str, place: Place) -> Result<(), Error>
     Ok(())
 }
 
-fn has_order(function: &Function) -> bool {
+/// Whether the call has an ORDER BY, or takes that of its subquery.
+pub(super) fn has_order(function: &Function) -> bool {
     let FunctionArguments::List(list) = &function.args else {
         return false;
     };
-    list.clauses
-        .iter()
-        .any(|c| matches!(c, FunctionArgumentClause::OrderBy(_)))
+    let is_marked = matches!(&list.args[..], [FunctionArg::Unnamed(FunctionArgExpr::Expr(value))]
+        if is_input_order(value));
+    let mut clauses = list.clauses.iter();
+    is_marked || clauses.any(|c| matches!(c, FunctionArgumentClause::OrderBy(_)))
 }
 
 fn unknown(name: &str, place: Place) -> Error {

@@ -10,7 +10,7 @@ use super::walk::{Node, Step, walk_expr, walk_query};
 use super::{calls, generators, grouping, operators, size};
 
 /// Levels of expressions, chains of AND and OR balanced.
-const DEPTH_MAX: usize = 256;
+pub(super) const DEPTH_MAX: usize = 256;
 
 /// Balances chains of AND and OR, turns `x BETWEEN a AND b` into `x >= a AND x <= b` and `-x`
 /// into `0 - x`, and translates the functions and clauses of other dialects.

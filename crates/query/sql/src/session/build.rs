@@ -233,7 +233,6 @@ fn planners(zone: Zone, allowance: Allowance) -> Vec<Arc<dyn ExprPlanner>> {
             allowance: allowance.clone(),
         }),
         Arc::new(WholeDayPlanner { zone }),
-        Arc::new(PlaceholderPlanner),
         Arc::new(AccessPlanner {
             zone,
             allowance: allowance.clone(),
@@ -242,6 +241,7 @@ fn planners(zone: Zone, allowance: Allowance) -> Vec<Arc<dyn ExprPlanner>> {
             zone,
             allowance: allowance.clone(),
         }),
+        Arc::new(PlaceholderPlanner),
         Arc::new(Operators { zone, allowance }),
         Arc::new(CoreFunctionPlanner::default()),
         Arc::new(DatetimeFunctionPlanner),

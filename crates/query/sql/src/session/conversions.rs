@@ -11,8 +11,9 @@ use sqlparser::ast::BinaryOperator;
 use tagma_core::time::Zone;
 
 use super::allowance::Allowance;
+use super::corrections::in_input_order;
 use super::functions::{Op, arithmetic, call};
-use super::operators::{Family, family};
+use super::operators::{Family, Planned, family};
 use super::whole_days::sought_day;
 
 /// What a dialect does with a value where it expects a certain type.
@@ -22,6 +23,12 @@ pub(crate) enum Conversion {
     SparkNumber,
     SparkDate,
     SparkTimestamp,
+    /// Text to a double.
+    SparkDouble,
+    /// Applies to the operands of the value, which is an `IN`, a `CASE` or the like.
+    SparkOperands,
+    /// No conversion: the aggregate of this value follows the order of its subquery.
+    InputOrder,
     MySqlText,
     MySqlNumber,
     MySqlInteger,
@@ -38,11 +45,14 @@ pub(crate) enum Conversion {
 }
 
 impl Conversion {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 15] = [
         Self::SparkText,
         Self::SparkNumber,
         Self::SparkDate,
         Self::SparkTimestamp,
+        Self::SparkDouble,
+        Self::SparkOperands,
+        Self::InputOrder,
         Self::MySqlText,
         Self::MySqlNumber,
         Self::MySqlInteger,
@@ -67,7 +77,7 @@ impl Conversion {
     }
 }
 
-/// Plans the marks. It must precede the planner of operators.
+/// Plans the marks. It must precede the planners of placeholders and operators.
 #[derive(Debug)]
 pub(super) struct ConversionPlanner {
     pub(super) zone: Zone,
@@ -75,13 +85,13 @@ pub(super) struct ConversionPlanner {
 }
 
 impl ExprPlanner for ConversionPlanner {
-    fn plan_binary_op(
-        &self,
-        expr: RawBinaryExpr,
-        schema: &DFSchema,
-    ) -> Result<PlannerResult<RawBinaryExpr>> {
+    fn plan_binary_op(&self, mut expr: RawBinaryExpr, schema: &DFSchema) -> Planned {
         let op = match Conversion::of(&expr.op) {
-            None => return Ok(PlannerResult::Original(expr)),
+            None => return self.spark_operation(expr, schema),
+            Some(Conversion::SparkOperands) => {
+                self.spark_operands(&mut expr.left, schema)?;
+                return Ok(PlannerResult::Planned(expr.left));
+            }
             Some(Conversion::MySqlPlus) => BinaryOperator::Plus,
             Some(Conversion::MySqlMinus) => BinaryOperator::Minus,
             Some(Conversion::SoughtDay) => {
@@ -105,20 +115,19 @@ impl ExprPlanner for ConversionPlanner {
 }
 
 impl ConversionPlanner {
-    fn call(&self, name: &'static str, args: Vec<Expr>) -> Result<Expr> {
+    pub(super) fn call(&self, name: &'static str, args: Vec<Expr>) -> Result<Expr> {
         call(name, args, self.zone, &self.allowance)
     }
 
-    fn convert(&self, value: Expr, conversion: Conversion, schema: &DFSchema) -> Result<Expr> {
-        use Conversion::{
-            MySqlInteger, MySqlNumber, MySqlText, MySqlTime, SparkDate, SparkNumber, SparkText,
-            SparkTimestamp,
-        };
-        use Family::{Bool, Date, Float, Instant, Number};
+    pub(super) fn convert(&self, value: Expr, to: Conversion, schema: &DFSchema) -> Result<Expr> {
+        use Conversion::*;
+        use Family::{Bool, Date, Float, Instant, Number, Text};
         let data_type = value.get_type(schema)?;
         let text = |value| cast(value, DataType::Utf8);
-        let instead = match (conversion, family(&data_type)) {
+        let instead = match (to, family(&data_type)) {
             (SparkText | MySqlText, Instant) => return self.call("timestamp_text", vec![value]),
+            (SparkDouble, Text) => return self.call("spark_double", vec![value]),
+            (InputOrder, _) => return Ok(in_input_order(value, data_type)),
             (MySqlText, Bool) => return Ok(text(cast(value, DataType::Int64))),
             (MySqlText, Float) => {
                 return self.call("regexp_replace", vec![text(value), lit(r"\.0$"), lit("")]);
@@ -136,7 +145,7 @@ impl ConversionPlanner {
                 return Ok(cast(value, DataType::Decimal128(38, 0)));
             }
             (MySqlTime, Number) => return self.call("to_date", vec![text(value), lit("yyyyMMdd")]),
-            (Conversion::Day, Instant) => return Ok(cast(value, DataType::Date32)),
+            (Day, Instant) => return Ok(cast(value, DataType::Date32)),
             (SparkNumber, Date) => "Spark does not cast a date to a number: use unix_date(d)",
             (SparkDate, Float | Number) => {
                 "Spark does not cast a number to a date: use to_date(n, 'yyyyMMdd')"

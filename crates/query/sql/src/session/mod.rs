@@ -34,6 +34,7 @@ pub(crate) mod postgres;
 mod question;
 mod reservation;
 mod shareable;
+mod spark_operands;
 mod stoppable;
 mod time_literals;
 mod types;
@@ -59,6 +60,7 @@ pub(crate) use self::messages::{
 pub(crate) use self::operators::{Family, family};
 pub use self::question::{Question, table_columns};
 pub(crate) use self::shareable::SessionFunctions;
+pub(crate) use self::spark_operands::spark_operator;
 pub(crate) use self::unnest::{UNNEST_ELEMENT, unnest_joins};
 pub(crate) use self::variables::AS_OF;
 pub(crate) use self::whole_days::{marked_comparison, whole_day_mark};

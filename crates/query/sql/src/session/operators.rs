@@ -55,7 +55,7 @@ pub(crate) fn family(data_type: &DataType) -> Family {
     }
 }
 
-type Planned = Result<PlannerResult<RawBinaryExpr>>;
+pub(super) type Planned = Result<PlannerResult<RawBinaryExpr>>;
 
 impl ExprPlanner for Operators {
     fn plan_binary_op(&self, expr: RawBinaryExpr, schema: &DFSchema) -> Planned {
@@ -183,9 +183,9 @@ impl Operators {
             }
             _ => {
                 if let Some(text) = literal_text(&expr.left) {
-                    expr.left = self.typed(text, right)?;
+                    expr.left = typed(text, right, self.zone)?;
                 } else if let Some(text) = literal_text(&expr.right) {
-                    expr.right = self.typed(text, left)?;
+                    expr.right = typed(text, left, self.zone)?;
                 } else {
                     return plan_error(format!(
                         "`{}` ({left}) cannot be compared with `{}` ({right}): CAST one of them",
@@ -196,37 +196,37 @@ impl Operators {
             }
         }
     }
+}
 
-    /// The literal `text` as a value of `family`.
-    fn typed(&self, text: &str, family: Family) -> Result<Expr> {
-        let invalid = |reason: String| DataFusionError::Plan(reason);
-        let value = match family {
-            Family::Date => {
-                let day = parse_date(text).map_err(|e| invalid(e.to_string()))?;
-                ScalarValue::Date32(Some(day))
-            }
-            Family::Instant => {
-                let instant = match parse_timestamp(text).map_err(|e| invalid(e.to_string()))? {
-                    TimestampText::Instant(instant) => instant,
-                    TimestampText::Local(local) => {
-                        local_to_utc(local, self.zone).map_err(|e| invalid(e.to_string()))?
-                    }
-                };
-                ScalarValue::TimestampMicrosecond(Some(instant), Some(self.zone.name().into()))
-            }
-            Family::Bool if text.eq_ignore_ascii_case("true") => ScalarValue::from(true),
-            Family::Bool if text.eq_ignore_ascii_case("false") => ScalarValue::from(false),
-            Family::Number | Family::Float if text.parse::<i64>().is_ok() => {
-                ScalarValue::Int64(text.parse().ok())
-            }
-            _ => {
-                return Err(invalid(format!(
-                    "the string '{text}' cannot be compared with a {family}"
-                )));
-            }
-        };
-        Ok(Expr::Literal(value, None))
-    }
+/// The literal `text` as a value of `family`.
+pub(super) fn typed(text: &str, family: Family, zone: Zone) -> Result<Expr> {
+    let invalid = |reason: String| DataFusionError::Plan(reason);
+    let value = match family {
+        Family::Date => {
+            let day = parse_date(text).map_err(|e| invalid(e.to_string()))?;
+            ScalarValue::Date32(Some(day))
+        }
+        Family::Instant => {
+            let instant = match parse_timestamp(text).map_err(|e| invalid(e.to_string()))? {
+                TimestampText::Instant(instant) => instant,
+                TimestampText::Local(local) => {
+                    local_to_utc(local, zone).map_err(|e| invalid(e.to_string()))?
+                }
+            };
+            ScalarValue::TimestampMicrosecond(Some(instant), Some(zone.name().into()))
+        }
+        Family::Bool if text.eq_ignore_ascii_case("true") => ScalarValue::from(true),
+        Family::Bool if text.eq_ignore_ascii_case("false") => ScalarValue::from(false),
+        Family::Number | Family::Float if text.parse::<i64>().is_ok() => {
+            ScalarValue::Int64(text.parse().ok())
+        }
+        _ => {
+            return Err(invalid(format!(
+                "the string '{text}' cannot be compared with a {family}"
+            )));
+        }
+    };
+    Ok(Expr::Literal(value, None))
 }
 
 fn planned(expr: Result<Expr>) -> Planned {
@@ -241,7 +241,7 @@ fn is_call(expr: &Expr) -> bool {
     matches!(expr, Expr::ScalarFunction(_) | Expr::AggregateFunction(_))
 }
 
-fn literal_text(expr: &Expr) -> Option<&str> {
+pub(super) fn literal_text(expr: &Expr) -> Option<&str> {
     match expr {
         Expr::Literal(value, _) => value.try_as_str().flatten(),
         _ => None,

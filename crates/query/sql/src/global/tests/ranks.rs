@@ -135,6 +135,23 @@ fn thresholds_by_everybody() {
 }
 
 #[test]
+fn a_full_join_has_the_people_of_both_sides() {
+    for (person, on) in [
+        ("oneid", "USING (oneid)"),
+        ("if(a.oneid > 0, a.oneid, b.oneid)", "ON a.oneid = b.oneid"),
+    ] {
+        let sql = format!(
+            "SELECT {person} AS oneid, nvl(a.spent, b.spent) AS value FROM (SELECT * FROM people \
+             WHERE spent < 40) a FULL JOIN (SELECT * FROM people WHERE spent > 10) b {on}"
+        );
+        let of_person = |(spent, id)| (id, spent);
+        check(&sql, |all| {
+            spenders(all).into_iter().map(of_person).collect()
+        });
+    }
+}
+
+#[test]
 fn a_value_has_to_be_somebodys() {
     let kind = Some(TagKind::Int);
     for sql in [

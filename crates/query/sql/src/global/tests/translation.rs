@@ -64,6 +64,11 @@ fn a_dialect_applies_to_the_rows_of_every_shard() {
     assert_eq!(fixture.ask(spark, 8), Ok(expected));
     let (names, _) = fixture.ordered(spark, 1).expect("valid");
     assert_eq!(names[..3], ["id", "SUBSTR(s, -2)", "concat(s, g)"]);
+    let listed = "SELECT g, collect_list(s ORDER BY id DESC) FROM t GROUP BY g";
+    let sorted = "SET dialect = spark; SELECT g, collect_list(s) \
+                  FROM (SELECT g, s FROM t ORDER BY id DESC) v GROUP BY g";
+    let expected = fixture.ask(listed, 1).expect("valid");
+    assert_eq!(fixture.ask(sorted, 8), Ok(expected));
     let commented = "SET dialect = mysql;\nSELECT 1 AS \"a\" #b\n, 2 AS `c`";
     assert_eq!(fixture.ordered(commented, 1).expect("valid").0, ["a", "c"]);
 }

@@ -12,6 +12,7 @@ use super::query::Translator;
 use crate::guard::aliases::{Alias, AliasTable};
 use crate::guard::calls::move_clauses;
 use crate::guard::error::{Error, place_of, refused};
+use crate::guard::functions::has_order;
 use crate::guard::syntax::{
     argument, arguments, as_string, binary, call, case_when, plain_name, rename, string, take,
 };
@@ -26,6 +27,9 @@ const TEXT_FIRST: &str = "bit_length char_length character_length crc32 group_co
 
 /// Functions that convert all their arguments to strings.
 const TEXT_ALL: &str = "concat concat_ws find_in_set instr";
+
+/// Spark's aggregates that follow the order of their input.
+const ORDERED: &str = "array_agg collect_list collect_set first first_value last last_value";
 
 fn is_in(names: &str, name: &str) -> bool {
     names.split(' ').any(|own| own == name)
@@ -54,7 +58,9 @@ impl Translator {
     }
 
     fn convert_arguments(&self, name: &str, function: &mut Function) {
+        let reads_order = self.dialect == Spark && function.over.is_none() && !has_order(function);
         let (count, conversion) = match name {
+            _ if reads_order && is_in(ORDERED, name) => (1, Conversion::InputOrder),
             _ if is_in(TEXT_ALL, name) => (usize::MAX, self.text_conversion()),
             _ if is_in(TEXT_FIRST, name) => (1, self.text_conversion()),
             "locate" => (2, self.text_conversion()),
@@ -116,12 +122,13 @@ impl Translator {
             return Ok(None);
         };
         match (self.dialect, name, args.as_mut_slice()) {
+            (_, "count", all @ [_, _, ..]) => {
+                let tests = self.null_tests(all)?;
+                let row = call("struct", all.iter_mut().map(|arg| take(arg)).collect());
+                Ok(tests.map(|tests| call(name, vec![case_when(tests, row)])))
+            }
             (_, "concat", all) | (MySql, "greatest" | "least", all) => {
-                let mut tests = Vec::new();
-                for arg in all.iter().filter(|arg| as_string(arg).is_none()) {
-                    tests.push(Expr::IsNotNull(Box::new(self.rewriter.copy(arg)?)));
-                }
-                let Some(condition) = all_of(tests) else {
+                let Some(condition) = self.null_tests(all)? else {
                     return Ok(None);
                 };
                 let value = call(name, all.iter_mut().map(|arg| take(arg)).collect());
@@ -144,6 +151,15 @@ impl Translator {
             }
             _ => Ok(None),
         }
+    }
+
+    /// The condition that no argument is NULL, unless all are string literals.
+    fn null_tests(&mut self, args: &[&mut Expr]) -> Result<Option<Expr>, Error> {
+        let mut tests = Vec::new();
+        for arg in args.iter().filter(|arg| as_string(arg).is_none()) {
+            tests.push(Expr::IsNotNull(Box::new(self.rewriter.copy(arg)?)));
+        }
+        Ok(all_of(tests))
     }
 
     /// Applies the dialect's table of functions. Returns the SQL that replaces the call, if any.

@@ -4,6 +4,7 @@ use sqlparser::ast::{
     Expr, Function, FunctionArgumentClause, FunctionArguments, Ident, NamedWindowExpr, OrderByExpr,
     OrderByKind, OrderByOptions, Query, Select, SelectItem, WindowType,
 };
+use sqlparser::tokenizer::Token;
 use tagma_core::sql_text::SqlDialect;
 
 use crate::guard::error::Error;
@@ -31,7 +32,7 @@ pub(in crate::guard) fn translate(query: &mut Query, dialect: SqlDialect) -> Res
                 Some(OrderByKind::All(options)) => nulls_are_smallest(options),
                 None => {}
             },
-            Step::Enter(Node::Select(select)) => enter_select(select),
+            Step::Enter(Node::Select(select)) => enter_select(select, dialect),
             Step::Enter(Node::Expr(Expr::Function(function))) => order_nulls_in_call(function),
             Step::Leave(Node::Expr(expr)) => translator.expression(expr)?,
             _ => {}
@@ -40,7 +41,9 @@ pub(in crate::guard) fn translate(query: &mut Query, dialect: SqlDialect) -> Res
     })
 }
 
-fn enter_select(select: &mut Select) {
+fn enter_select(select: &mut Select, dialect: SqlDialect) {
+    // Planning needs the dialect of each SELECT, because a view can have another one.
+    select.select_token.0.token = Token::make_word(dialect.name(), None);
     // A column is named after what was written, not after its translation.
     for item in &mut select.projection {
         if let SelectItem::UnnamedExpr(expr) = item

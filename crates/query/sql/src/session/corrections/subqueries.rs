@@ -18,6 +18,7 @@ use datafusion::logical_expr::{
     SkipType, col, exists, in_subquery, lit, scalar_subquery, when,
 };
 
+use super::input_order::order_aggregates;
 use super::joins::{columns, correct_join};
 use super::sorts::{correct_sort, sort_intervals};
 use crate::session::whole_days::with_sought_day;
@@ -45,6 +46,7 @@ pub(crate) fn corrected(
         correct_join(node)?
             .transform_data(correct_sort)?
             .transform_data(|node| sort_intervals(node, functions))?
+            .transform_data(order_aggregates)?
             .transform_data(correct_node)
     });
     Ok(plan?.data)

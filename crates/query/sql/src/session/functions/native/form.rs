@@ -9,7 +9,7 @@ use tagma_core::time::Zone;
 use super::row::{Outcome, Row};
 use super::{
     conversions, dates, dialects, differences, json, math, postgres_times, postgres_values, series,
-    text,
+    spark_casts, text,
 };
 use crate::arrow_types::timestamp_type;
 use crate::session::postgres::NUMERIC;
@@ -47,7 +47,7 @@ pub(super) const fn form(
 }
 
 /// All forms, each table with its section of the function reference.
-pub(in crate::session) const SECTIONS: [(&str, &[Form]); 10] = [
+pub(in crate::session) const SECTIONS: [(&str, &[Form]); 11] = [
     ("Dates and times", dates::FORMS),
     ("Dates and times", differences::FORMS),
     ("Dates and times", conversions::FORMS),
@@ -56,6 +56,7 @@ pub(in crate::session) const SECTIONS: [(&str, &[Form]); 10] = [
     ("JSON", json::FORMS),
     ("Arrays", series::FORMS),
     ("Translation of dialects", dialects::FORMS),
+    ("Translation of dialects", spark_casts::FORMS),
     ("Translation of dialects", postgres_times::FORMS),
     ("Translation of dialects", postgres_values::FORMS),
 ];

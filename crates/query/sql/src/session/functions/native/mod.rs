@@ -19,6 +19,7 @@ mod postgres_times;
 mod postgres_values;
 mod row;
 mod series;
+mod spark_casts;
 mod text;
 
 pub(super) use self::form::{SECTIONS, native_names};
