@@ -32,7 +32,7 @@ async function changedTag(): Promise<string> {
 
 test.each(languages)("cells of a transition open their people (%s)", async (language) => {
   const [t, tag] = [useLifecycleT.in(language), await changedTag()];
-  // A past day can be recorded only once.
+  // Each language gets a day without figures.
   const { points } = await cli<{ points: { day: string }[] }>("trend", "people", "--days", "400");
   const earlier = (day = "") => new Date(Date.parse(day) - 86_400_000).toISOString().slice(0, 10);
   let day = earlier(points.at(-1)?.day);

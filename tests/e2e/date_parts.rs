@@ -73,7 +73,7 @@ const CASES: [(&str, &str); 16] = [
 
 #[test]
 fn calendar_conditions_and_funnel_warnings() -> Result<()> {
-    let server = Server::start_with(&["--timezone", "Asia/Shanghai", "--shards", "2"])?;
+    let server = Server::start_at(YEAR_END, &["--timezone", "Asia/Shanghai", "--shards", "2"])?;
     let client = server.client();
     let load = |path: &str, flags: &str| {
         let mut arguments = vec!["load", path, "--id", "member", "--create"];

@@ -9,6 +9,7 @@ sources:
     properties: {number_of_cds: number_of_cds}
 ---
 tag: first_purchase
+refresh: manual
 kind: date
 level: derived
 category: 消费/时间
@@ -20,6 +21,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: last_purchase
+refresh: manual
 kind: date
 level: derived
 category: 消费/时间
@@ -31,6 +33,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: recency
+refresh: manual
 kind: int
 level: derived
 category: 消费/RFM
@@ -42,6 +45,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: frequency
+refresh: manual
 kind: int
 level: derived
 category: 消费/RFM
@@ -53,6 +57,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: monetary
+refresh: manual
 kind: decimal(18,2)
 level: derived
 category: 消费/RFM
@@ -64,6 +69,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: cds
+refresh: manual
 kind: int
 level: derived
 category: 消费/数量
@@ -75,6 +81,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: lapsed
+refresh: manual
 kind: bool
 level: business
 category: 生命周期
@@ -86,6 +93,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: value_tier
+refresh: manual
 kind: category
 level: business
 category: 消费/价值
@@ -100,6 +108,7 @@ sql: |
   FROM purchase GROUP BY oneid
 ---
 tag: recency_score
+refresh: manual
 kind: int
 level: derived
 category: 消费/RFM
@@ -111,6 +120,7 @@ sql: |
   FROM people WHERE recency IS NOT NULL
 ---
 tag: frequency_score
+refresh: manual
 kind: int
 level: derived
 category: 消费/RFM
@@ -127,6 +137,7 @@ sql: |
   FROM people WHERE frequency IS NOT NULL
 ---
 tag: monetary_score
+refresh: manual
 kind: int
 level: derived
 category: 消费/RFM
@@ -138,6 +149,7 @@ sql: |
   FROM people WHERE monetary IS NOT NULL
 ---
 tag: rfm_class
+refresh: manual
 kind: category
 level: business
 category: 消费/RFM

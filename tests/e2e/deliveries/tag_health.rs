@@ -111,12 +111,12 @@ fn plant_defects(shop: &Shop) -> Result<()> {
         health(shop, &[])?["steady"]["findings"][0]["reason"],
         "never_run"
     );
+    shop.run("tag run stale --as-of 2020-06-01T00:00:00Z", &[])?;
     shop.run("tag run", &[])?;
     assert_eq!(health(shop, &[])?["drifted"]["score"], 100);
     shop.load("settings", "id,broken\n1,1\n")?;
     reports_and_fails(shop, "tag run", "failing")?;
-    shop.run("tag run stale --as-of 2020-06-01T00:00:00Z", &[])
-        .map(drop)
+    shop.run("tag rollback stale --version 1", &[]).map(drop)
 }
 
 fn check_findings(shop: &Shop) -> Result<()> {
@@ -286,7 +286,7 @@ fn check_usage(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
     );
     // The new leader alerts by itself, and only about the tag that is stale again.
     let sent = shop.hook.state().message_count;
-    shop.run("tag run stale --as-of 2020-06-01T00:00:00Z", &[])?;
+    shop.run("tag rollback stale --version 1", &[])?;
     shop.wait_for_messages(sent + 1)?;
     assert_eq!(shop.take_addresses(), ["ann"]);
     Ok(())

@@ -102,7 +102,7 @@ impl Orders {
                 )?;
             }
         }
-        let server = Server::start_with(&["--shards", "3"])?;
+        let server = Server::start_at("2026-03-01T00:00:00Z", &["--shards", "3"])?;
         let mut editor = Editor::new(server.client().endpoint(), None)?;
         editor.as_of_us = Some(now().timestamp_micros());
         let started = Self {

@@ -28,7 +28,8 @@ const DEFINITIONS: &str = "
 tag: stage
 refresh: manual
 kind: category
-sql: SELECT oneid, max(name) AS value FROM events WHERE ts >= now() GROUP BY oneid
+sql: |
+  SELECT oneid, max(name) AS value FROM events WHERE ts > now() - INTERVAL '1 hour' GROUP BY oneid
 ---
 tag: visits
 kind: int
@@ -189,7 +190,7 @@ impl Site {
             "run",
             "stage",
             "--as-of",
-            &print_timestamp(self.since_us),
+            &print_timestamp(self.since_us + 59 * MINUTE_US),
         ])?;
         let mut values = Vec::new();
         for event in EVENTS {

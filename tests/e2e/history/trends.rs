@@ -68,7 +68,8 @@ fn recorded_days_survive_merges_redefinitions_and_a_restart() -> Result<()> {
     corrupt_figures(&site.server.data())?;
     assert_eq!(points(&["people"], "91")?.len(), 1);
 
-    site.rejects(&["trend", "record", "--as-of", &day(3)], "already recorded")?;
+    site.ask(&["trend", "record", "--as-of", &day(3)])?;
+    assert_eq!(points(&["people"], "91")?.len(), 2);
     site.rejects(&["trend", "record", "--as-of", &day(400)], "last 400 days")?;
     site.rejects(
         &["trend", "record", "--as-of", "9000-01-01"],

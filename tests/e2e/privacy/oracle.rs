@@ -8,9 +8,10 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use arrow::{array::AsArray, datatypes::Int64Type, ipc::reader::StreamReader};
 use tagma_core::{
-    LogIndex, OneId, Value,
+    AsOf, LogIndex, OneId, Value,
     schema::{Name, TableKind, TagKind},
     segment::print,
+    time::MICROS_PER_DAY,
 };
 use tagma_proto::{
     channel::connect,
@@ -143,12 +144,27 @@ impl Remaining {
         // The oracle is not told about earlier versions.
         let questions = questions.filter(|one| one.expr.tag_versions().is_empty());
         let questions = questions.filter(|one| !print(&one.expr).contains(PLACEHOLDER));
+        let questions = questions.filter_map(|one| self.with_current_tags(one));
         let runtime = tokio::runtime::Runtime::new()?;
         for question in questions.take(QUESTIONS) {
             let compared = runtime.block_on(self.compare(&question));
             compared.with_context(|| format!("seed {seed}: {}", print(&question.expr)))?;
         }
         Ok(())
+    }
+
+    /// Moves a question that reads tags to a future day, which reads their current values.
+    fn with_current_tags(&self, mut question: Question) -> Option<Question> {
+        if !question.expr.tags().is_empty() {
+            let (expr, zone) = (&question.expr, question.zone);
+            question.as_of = AsOf(question.as_of.0 + 40 * 365 * MICROS_PER_DAY);
+            self.world.audit(expr, MOMENT, question.as_of, zone).ok()?;
+            question.members = self
+                .world
+                .evaluate(expr, MOMENT, question.as_of, zone)
+                .ok()?;
+        }
+        Some(question)
     }
 
     async fn compare(&self, question: &Question) -> Result<()> {

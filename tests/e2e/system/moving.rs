@@ -9,9 +9,9 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_tests::findings::{Named, command, test_seed};
 use tagma_tests::generate::history::{History, HistoryShape};
 use tagma_tests::generate::{Coverage, DEPTH_MAX, Generator};
-use tagma_tests::harness::{Cluster, Flags};
+use tagma_tests::harness::{Cluster, Flags, clock_at};
 
-use super::random::{told, when, with_flags};
+use super::random::{CLOCK, told, when, with_flags};
 use super::site::Site;
 use crate::cluster::{held_twice, owns_something, restart_coordinator};
 
@@ -52,16 +52,16 @@ fn random_questions_while_shards_move_and_processes_die() -> Result<()> {
     let command = command("e2e", test, seed);
     let _named = Named::new(command.clone());
     let history = History::draw(seed, SHAPE);
+    let clock = clock_at(CLOCK)?;
     let mut cluster = with_flags(&history, SHARDS, COORDINATOR, |coordinator| {
         let worker = WORKER;
-        Cluster::start_with(
-            3,
-            3,
-            Flags {
-                coordinator,
-                worker,
-            },
-        )
+        let flags = Flags {
+            coordinator,
+            worker,
+        };
+        Cluster::start_adjusted((3, 3), flags, &|program| {
+            program.variables.push(clock.clone())
+        })
     })?;
     let outcome = survey(&history, &mut cluster, seed);
     outcome.map_err(|error| cluster.failure(&error.context(command)))

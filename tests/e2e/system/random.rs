@@ -21,6 +21,9 @@ const SHAPE: HistoryShape = HistoryShape {
     rows: 60,
 };
 
+/// Before the `as_of` of every run and question, because the oracle has no past days.
+pub(super) const CLOCK: &str = "2022-12-01T00:00:00Z";
+
 /// Questions of one server's own, in all; a fifth in each state.
 const QUESTIONS: u64 = 900;
 
@@ -86,7 +89,9 @@ pub(super) fn with_flags<T>(
 
 /// Carries the history out on a server of `shards`, and asks in every state.
 fn survey(history: &History, shards: u16, seed: u64) -> Result<Coverage> {
-    let server = with_flags(history, shards, MEMORY, Server::start_with)?;
+    let server = with_flags(history, shards, MEMORY, |flags| {
+        Server::start_at(CLOCK, flags)
+    })?;
     let mut survey = Survey {
         site: Site::new(history, shards, server.client(), server.folder())?,
         server,

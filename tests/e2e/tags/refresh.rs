@@ -156,7 +156,7 @@ fn queries_and_runs_of_the_command_line_see_refreshed_tags() -> Result<()> {
     assert_eq!(counted["count"], 3);
     assert_eq!(counted["warnings"], Value::Null);
 
-    // Each run of this tag counts, so only a request starts one.
+    // Each day of this tag counts, so only a request starts one.
     assert_eq!(shop.client().count("runs > 0")?, 0);
     assert_eq!(shop.show("runs")?["tag"]["refresh"], "manual");
     Ok(())
@@ -259,23 +259,22 @@ fn a_new_day_refreshes_exactly_the_tags_that_read_the_clock() -> Result<()> {
              sql: SELECT oneid, {value} AS value FROM orders\n"
         )
     });
-    let mut shop = Shop::start("")?;
+    let mut shop = Shop::over(Server::start_at("2020-06-01T00:00:00Z", &[])?, "")?;
     sell(&mut shop, &["a,2020-01-01,soap,6"])?;
     shop.apply(&documents.join("---\n"))?;
     assert_eq!(stale(&shop)?, "");
-    let version = |name: &str| -> Result<u64> {
+    let version = |shop: &Shop, name: &str| -> Result<u64> {
         let shown = shop.show(name)?;
         shown["versions"][0]["version"]
             .as_u64()
             .context("no version")
     };
-    let before = tags.map(|(name, ..)| version(name));
-    shop.client()
-        .ask(&["tag", "run", "--force", "--as-of", "2020-06-01"])?;
+    let before = tags.map(|(name, ..)| version(&shop, name));
+    shop.server.relaunch(Some("clock.ahead=off"))?;
+    shop.server.wait_ready()?;
     assert_eq!(stale(&shop)?, "");
     for ((name, _, _, reads_clock), before) in tags.into_iter().zip(before) {
-        let forced = before? + 1;
-        assert_eq!(version(name)? > forced, reads_clock, "{name}");
+        assert_eq!(version(&shop, name)? > before?, reads_clock, "{name}");
     }
     let current = "by_curdate > 2020 AND by_yesterday > 2020 AND by_unix > 1700000000";
     assert_eq!(count(&shop, current)?["count"], 1);

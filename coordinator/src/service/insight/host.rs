@@ -6,12 +6,9 @@ use futures::{TryFutureExt, future::BoxFuture};
 use tagma_core::{AsOf, LogIndex, segment::TagSlot};
 use tagma_insight::{Result, Snapshot, ValueCounts};
 
-use crate::{
-    clock::now_micros,
-    service::{
-        host::{NodeHost, NodeSnapshot},
-        read::{point::ReadRequest, result_cache::ResultCache},
-    },
+use crate::service::{
+    host::{NodeHost, NodeSnapshot},
+    read::{point::ReadRequest, result_cache::ResultCache},
 };
 
 /// The values of all visible tags at an index, so that each keystroke of a search only filters.
@@ -43,10 +40,8 @@ impl tagma_insight::Host for NodeHost {
             ..ReadRequest::default()
         };
         let mut snapshot = NodeSnapshot::open(&context, &read).await?;
-        let now = AsOf(now_micros());
-        let catalog = &mut snapshot.point.catalog;
-        if as_of.is_some_and(|as_of| catalog.past_day(as_of, now).is_some()) {
-            Arc::make_mut(catalog).limit_rows(as_of);
+        if as_of.is_some() {
+            snapshot.point.limit_to_past_day(&context).await;
         }
         Ok(snapshot)
     }

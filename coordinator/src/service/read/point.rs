@@ -130,10 +130,29 @@ impl ReadPoint {
         let Some(day) = self.whole.past_day(self.as_of, now) else {
             return;
         };
-        let versions = versions_on(context, &self.whole, self.index, day).await;
+        let mut versions = versions_on(context, &self.whole, self.index, day).await;
+        // A live tag has its own clock, and follows the rows unless it has run for that very day.
+        versions.retain(|(tag, version)| {
+            let newest = self.whole.newest_version(tag.as_str(), self.index);
+            newest.is_none_or(|newest| !newest.definition.live)
+                || matches!(version, DayVersion::Kept(kept) if kept.as_of >= day.start)
+        });
+        self.select_versions(&versions);
+    }
+
+    /// If `as_of` is on a past day, reads only what a run for that time reads.
+    pub(in crate::service) async fn limit_to_past_day(&mut self, context: &Context) {
+        if let Some(day) = self.whole.past_day(self.as_of, AsOf(now_micros())) {
+            let versions = versions_on(context, &self.whole, self.index, day).await;
+            self.select_versions(&versions);
+            Arc::make_mut(&mut self.catalog).limit_rows(Some(self.as_of));
+        }
+    }
+
+    fn select_versions(&mut self, versions: &[(Name, DayVersion)]) {
         if !versions.is_empty() {
-            Arc::make_mut(&mut self.whole).select_versions(&versions);
-            Arc::make_mut(&mut self.catalog).select_versions(&versions);
+            Arc::make_mut(&mut self.whole).select_versions(versions);
+            Arc::make_mut(&mut self.catalog).select_versions(versions);
             self.is_present = false;
         }
     }

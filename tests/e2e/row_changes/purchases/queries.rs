@@ -402,8 +402,9 @@ fn favorite(own: &[Sale]) -> Option<i64> {
     ranked.min().map(|(_, category)| category)
 }
 
-/// The tags that are not live, after a run on these sales.
+/// The tags that are not live, after a run on these sales. It omits those of later days.
 pub(super) fn run_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
+    let sales = &select(sales, |sale| sale.day <= TODAY);
     let people = group(sales, |sale| sale.oneid);
     let all = Vec::from_iter(people.values().filter_map(|own| rfm_measures(own)));
     let class = |measures: [i64; 3]| {
@@ -415,7 +416,6 @@ pub(super) fn run_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
     tag_values(everyone, sales, RUN_TAGS, |own| {
         let totals = Vec::from_iter(orders(own).iter().map(|order| paid(order)));
         let recent_orders = orders(&last_days(own, 60)).len();
-        let so_far = select(own, |sale| sale.day <= TODAY);
         [
             recent_orders.to_string(),
             money(net(own)),
@@ -426,7 +426,7 @@ pub(super) fn run_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
                 .flatten()
                 .count()
                 .to_string(),
-            cell(last_day(&so_far).map(|day| TODAY - day)),
+            cell(last_day(own).map(|day| TODAY - day)),
             category_name(favorite(own)),
             cell(rfm_measures(own).map(class)),
         ]

@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
+use chrono::{DateTime, Utc};
 use tagma_store::CRASH_POINTS;
 
 /// The environment variable that gives the path of the binary.
@@ -28,6 +30,18 @@ pub fn binary() -> Result<PathBuf> {
         bail!("{path} is missing: build it with `cargo build -p tagma-cli`, or set {VARIABLE}");
     }
     Ok(path)
+}
+
+/// The environment variable that sets the clock of coordinators to `time` (RFC 3339) now. The fixed
+/// dates of a test are then not past days. It needs crash points.
+///
+/// # Errors
+/// `time` is not valid.
+pub fn clock_at(time: &str) -> Result<(String, String)> {
+    let now = DateTime::<Utc>::from(SystemTime::now());
+    let ahead_us = DateTime::parse_from_rfc3339(time)?.timestamp_micros() - now.timestamp_micros();
+    let setting = format!("clock.ahead=return({ahead_us})");
+    Ok(("TAGMA_FAILPOINTS".to_owned(), setting))
 }
 
 /// Whether the binary was built with crash points. Without them, it rejects `TAGMA_FAILPOINTS`.

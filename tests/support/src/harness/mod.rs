@@ -22,7 +22,7 @@ mod server;
 mod volume;
 mod wait;
 
-pub use binary::{binary, has_crash_points};
+pub use binary::{binary, clock_at, has_crash_points};
 pub use certificates::{Authority, Identity};
 pub use channel::{open_channel, request_with_token};
 pub use client::{Client, Refused, words};

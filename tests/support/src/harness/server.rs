@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use super::binary::clock_at;
 use super::client::Client;
 use super::files::write_file;
 use super::ports::free_address;
@@ -43,6 +44,14 @@ impl Server {
         let mut server = Self::launch_with(flags, None)?;
         server.wait_ready()?;
         Ok(server)
+    }
+
+    /// As [`Server::start_with`], with [its clock at](clock_at) `time`.
+    ///
+    /// # Errors
+    /// It does not become ready.
+    pub fn start_at(time: &str, flags: &[&str]) -> Result<Self> {
+        Self::start_configured(flags, vec![clock_at(time)?], None, |_| Ok(()))
     }
 
     /// Starts a server with these crash points, without waiting for it.

@@ -68,8 +68,7 @@ impl TableKey {
         for table in at.stored_tables() {
             // Their rows change in ways that have no history.
             let is_built_in = BUILT_IN.contains(&table.schema.name.as_str());
-            let is_past = table.before.is_some() || table.schema.rows_until.is_some();
-            let is_kept = !is_built_in && !is_past;
+            let is_kept = !is_built_in && !table.is_read_in_past();
             let history = table.history.filter(|_| is_kept)?;
             let expiry = table.hidden.cutoff().map(|cutoff| cutoff.index);
             let removals = [history.deleted, table.erased.last()];

@@ -229,7 +229,7 @@ fn is_usable(at: &TableAt, run: &RunMeta) -> bool {
         section.timeline.is_some()
             // Only a scan applies these filters.
             && at.schema.outcome_filter.is_none()
- && at.schema.rows_until.is_none()
+ && !at.has_later_rows(section)
             && at.shows_all(section)
             && !at.retracted.overlaps(section.seq.min, section.seq.max)
     })

@@ -27,7 +27,7 @@ use super::combine::Counting;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
-use crate::run::{RunMeta, WholePeople};
+use crate::run::{RunMeta, SectionMeta, WholePeople};
 
 /// The rows that a table with `rows_until` has.
 #[derive(Debug, Clone)]
@@ -94,6 +94,26 @@ impl TimeLimit {
             Ok(filter_record_batch(&batch, &kept)?)
         });
         earlier.boxed()
+    }
+}
+
+impl TableAt {
+    /// Whether a section may have a row that is too late for the table's `rows_until`.
+    pub(crate) fn has_later_rows(&self, section: &SectionMeta) -> bool {
+        let limit = TimeLimit::of(self);
+        limit.is_some_and(|limit| {
+            section
+                .time
+                .is_none_or(|time| time.max >= limit.time.before)
+        })
+    }
+
+    /// Whether a scan may omit rows because of [`Self::before`] or the table's `rows_until`.
+    pub(crate) fn is_read_in_past(&self) -> bool {
+        let mut sections = self.runs.iter().flat_map(|run| &run.sections);
+        self.before.is_some()
+            || (self.schema.rows_until.is_some()
+                && (!self.hot.is_empty() || sections.any(|section| self.has_later_rows(section))))
     }
 }
 

@@ -34,11 +34,11 @@ const RUN_TAGS: &str = "WITH past AS (
   SELECT *, DATE '2025-06-20' - day AS age FROM sales WHERE day <= '2025-06-20'),
 totals AS (SELECT oneid, sum(net) AS spent, max(total) AS largest,
   sum(paid) / count(DISTINCT number) AS average, count(DISTINCT sku) AS skus
-  FROM sales GROUP BY oneid),
+  FROM past GROUP BY oneid),
 recent AS (SELECT oneid, count(DISTINCT number) FILTER (age < 60) AS n, min(age) AS idle
   FROM past GROUP BY oneid),
 favorites AS (SELECT oneid, first(category ORDER BY n DESC, category) AS favorite FROM (
-  SELECT oneid, category, count(DISTINCT number) AS n FROM sales WHERE category NOT NULL
+  SELECT oneid, category, count(DISTINCT number) AS n FROM past WHERE category NOT NULL
   GROUP BY ALL) GROUP BY oneid),
 classes AS (SELECT oneid, coalesce(nullif(if(r <= avg(r) OVER (), 'r', '')
   || if(f >= avg(f) OVER (), 'f', '') || if(m >= avg(m) OVER (), 'm', ''), ''), 'none') AS rfm
