@@ -13,6 +13,7 @@ mod context;
 mod conversion_tests;
 mod day_bounds;
 mod departed;
+mod early_filter;
 mod engine_people;
 mod erased;
 mod error;

@@ -13,6 +13,7 @@ use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{Stream, StreamExt, stream};
 use tagma_core::schema::{Derivation, LineLink, Name, TableKind, TableSchema};
 
+use super::early_filter::EarlyFilter;
 use super::exposure::Exposure;
 use super::feed::Feeds;
 use super::hidden::HiddenSeqs;
@@ -50,6 +51,8 @@ pub(super) struct StoredRows {
     sections: Vec<Section>,
     /// The filters that a derived table passes to its inputs. Empty for a stored table.
     input_filters: Vec<Expr>,
+    /// Applied to the sections before they are merged.
+    early_filter: Option<Arc<EarlyFilter>>,
     pub(super) ranges: ColumnRanges,
     /// Stored columns that are NULL in all matching rows.
     pub(super) null_columns: Vec<String>,
@@ -83,6 +86,7 @@ impl StoredRows {
             table: Arc::new(table),
             sections: needed_sections(at, events.as_ref(), &ranges),
             input_filters,
+            early_filter: None,
             ranges,
             null_columns: null_columns(filters, exposure),
             keeps_dictionaries: false,
@@ -111,6 +115,13 @@ impl StoredRows {
         let mut rows = Arc::unwrap_or_clone(self);
         // That filter reads plain strings.
         rows.keeps_dictionaries = rows.at.schema.outcome_filter.is_none();
+        Arc::new(rows)
+    }
+
+    /// The same rows, of which a merge may omit those that fail `filter`.
+    pub(super) fn with_early_filter(self: Arc<Self>, filter: Option<EarlyFilter>) -> Arc<Self> {
+        let mut rows = Arc::unwrap_or_clone(self);
+        rows.early_filter = filter.map(Arc::new);
         Arc::new(rows)
     }
 
@@ -267,8 +278,12 @@ impl StoredRows {
         if parts.len() == 1 {
             return Ok(parts.remove(0));
         }
-        let parts = Vec::from_iter(parts.into_iter().map(|rows| self.in_time_range(rows)));
-        let feeds = Feeds::new(parts, context.memory_pool());
+        let parts = parts.into_iter().map(|rows| self.in_time_range(rows));
+        let parts = parts.map(|rows| match self.early_filter.clone() {
+            Some(filter) => with_schema(&rows.schema(), filter.apply(rows)),
+            None => rows,
+        });
+        let feeds = Feeds::new(parts.collect(), context.memory_pool());
         let rows = merge(feeds, Arc::clone(&self.table));
         Ok(with_schema(&self.projected(&columns)?, rows))
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
 use datafusion::common::ScalarValue;
+use datafusion::execution::SessionStateBuilder;
 use datafusion::logical_expr::{Expr, col, lit};
 use futures::TryStreamExt;
 use object_store::ObjectStore;
@@ -17,6 +18,7 @@ use tagma_core::schema::{TableKind, TagKind};
 use tagma_core::time::Zone;
 
 use super::context::scan_context;
+use super::early_filter::EarlyFilter;
 use super::exposure::Exposure;
 use super::scan::{BATCH_ROWS, StoredRows};
 use crate::columns::numbers;
@@ -30,6 +32,11 @@ fn scanned(world: &World, filter: Expr) -> Vec<i64> {
         &Exposure::new(&at.schema, at.zone, Zone::UTC),
         &[filter],
     );
+    merged_numbers(world, &stored)
+}
+
+/// `qty` of the merged rows of `stored`.
+fn merged_numbers(world: &World, stored: &Arc<StoredRows>) -> Vec<i64> {
     let columns = ["oneid", "qty"].map(|name| stored.schema.index_of(name).expect("a column"));
     let context = scan_context(&world.runtime);
     let rows = stored.merged(&columns, &context).expect("opens");
@@ -124,6 +131,31 @@ fn a_search_for_null_skips_only_row_groups_without_one() {
     assert!(scanned(&world, col("qty").is_null()).is_empty());
     let either = col("day").is_null().or(col("ts").is_null());
     assert_eq!(scanned(&world, either), [0, 1, 2, 3, 4, 5]);
+}
+
+#[test]
+fn an_early_filter_keeps_the_matches_the_last_rows_and_a_batch_with_an_error() {
+    let one = |number: u32| Row {
+        row: number,
+        qty: Some(number.into()),
+        ..row(number, 1, "pay")
+    };
+    let (even, odd): (Vec<Row>, Vec<Row>) = (0..10).map(one).partition(|own| own.row % 2 == 0);
+    let mut world = World::new();
+    world.add(table("t", TableKind::Events), 1, &[], &[&even, &odd]);
+    let at = &world.tables[0];
+    let exposure = Exposure::new(&at.schema, at.zone, Zone::UTC);
+    let state = SessionStateBuilder::new().build();
+    let filtered = |filter: Expr| {
+        let filter = EarlyFilter::new(&state, &exposure, &[filter]);
+        let stored = StoredRows::new(at, &exposure, &[]).with_early_filter(filter);
+        merged_numbers(&world, &stored)
+    };
+    assert_eq!(filtered(col("qty").eq(lit(3_i64))), [3, 8, 9]);
+    let unknown = lit(ScalarValue::Int64(None));
+    assert_eq!(filtered(col("qty").gt(unknown)), [8, 9]);
+    let divided = (lit(10_i64) / col("qty")).eq(lit(3_i64));
+    assert_eq!(filtered(divided), [0, 2, 3, 4, 6, 8, 9]);
 }
 
 #[test]

@@ -15,6 +15,7 @@ use tagma_core::time::Zone;
 use tagma_engine::OrdinalSet;
 
 use super::combine::{Absent, Combine, Counting};
+use super::early_filter::EarlyFilter;
 use super::exec::{ShardScan, ShardScanExec};
 use super::exposure::{Exposure, How, TS};
 use super::predicate::column_ranges;
@@ -236,10 +237,18 @@ impl ShardTable {
     }
 
     /// The scan of the columns `projection`, which may skip rows by `filters`.
-    fn shard_scan(&self, projection: Vec<usize>, filters: &[Expr]) -> Result<ShardScan> {
+    fn shard_scan(
+        &self,
+        state: &dyn Session,
+        projection: Vec<usize>,
+        filters: &[Expr],
+    ) -> Result<ShardScan> {
+        let filters = self.pushed_filters(filters);
+        let early_filter = EarlyFilter::new(state, &self.exposure, &filters);
+        let stored = StoredRows::new(&self.at, &self.exposure, &filters);
         Ok(ShardScan {
             table: self.definition.name.clone(),
-            stored: StoredRows::new(&self.at, &self.exposure, &self.pushed_filters(filters)),
+            stored: stored.with_early_filter(early_filter),
             columns: self.stored_columns(&projection)?,
             absent: Absent::after_scan(&self.at, self.row_scope.clone()),
             exposure: self.exposure.clone(),
@@ -288,13 +297,13 @@ impl TableProvider for ShardTable {
 
     async fn scan(
         &self,
-        _state: &dyn Session,
+        state: &dyn Session,
         projection: Option<&Vec<usize>>,
         filters: &[Expr],
         _limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let all = || (0..self.exposure.columns.len()).collect();
-        let scan = self.shard_scan(projection.cloned().unwrap_or_else(all), filters)?;
+        let scan = self.shard_scan(state, projection.cloned().unwrap_or_else(all), filters)?;
         Ok(Arc::new(ShardScanExec::new(scan)?))
     }
 }
