@@ -30,6 +30,12 @@ pub struct Bounds {
 }
 
 impl Bounds {
+    /// Those of the ascending `values` that are within them.
+    pub(crate) fn select(self, values: &[i64]) -> &[i64] {
+        let later = &values[values.partition_point(|value| *value < self.min)..];
+        &later[..later.partition_point(|value| *value <= self.max)]
+    }
+
     /// Whether a value is within both.
     pub(crate) fn overlaps(self, other: Self) -> bool {
         self.min.max(other.min) <= self.max.min(other.max)

@@ -13,6 +13,7 @@ use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataR
 
 use super::error::Error;
 use super::meta::{RunMeta, SectionMeta};
+use super::pages::PersonIndex;
 use super::verified::BlockReader;
 
 /// The bytes of one section.
@@ -68,14 +69,41 @@ impl SectionFile {
     /// The section cannot be read, or is corrupt.
     #[tagma_macros::boxed]
     pub async fn person_rows(&mut self, oneid: i64) -> Result<Option<Range<usize>>> {
-        let (index, section) = (self.reader.person_index(&self.run), self.section);
+        let index = self.reader.person_index(&self.run);
+        self.indexed_rows(&index, oneid).await
+    }
+
+    /// As [`Self::person_rows`], for those of the ascending `oneids` that have rows.
+    pub(crate) async fn people_rows(
+        &mut self,
+        oneids: &[i64],
+    ) -> Result<Option<Vec<Range<usize>>>> {
+        let index = self.reader.person_index(&self.run);
+        let mut all = Vec::new();
+        for oneid in oneids {
+            let Some(rows) = self.indexed_rows(&index, *oneid).await? else {
+                return Ok(None);
+            };
+            if !rows.is_empty() {
+                all.push(rows);
+            }
+        }
+        Ok(Some(all))
+    }
+
+    async fn indexed_rows(
+        &mut self,
+        index: &Arc<PersonIndex>,
+        oneid: i64,
+    ) -> Result<Option<Range<usize>>> {
+        let section = self.section;
         let cached = || self.reader.cached_person_rows(&self.run, section, oneid);
         if let Some(rows) = index.rows(section, oneid).or_else(cached) {
             return Ok(Some(rows));
         }
         let reads_ahead = self.reader.has_room_for_person_indexes();
         index.load(self, section, oneid, reads_ahead).await?;
-        self.reader.cache_person_index(&self.run, &index);
+        self.reader.cache_person_index(&self.run, index);
         Ok(index.rows(section, oneid))
     }
 

@@ -104,8 +104,9 @@ impl SectionMask {
             return Self::All;
         }
         let total: usize = rows.iter().map(Range::len).sum();
-        // Testing a few rows costs less than validating their mask.
-        if total <= BATCH_ROWS || hidden.has_range_in(seq) {
+        // Testing a few rows costs less than validating their mask, and that of listed people
+        // would serve no other scan.
+        if total <= BATCH_ROWS || scan.few_people().is_some() || hidden.has_range_in(seq) {
             return Self::Tested;
         }
         match reader.row_mask(&scan.run, scan.section, &rows, hidden.hidden.outranked()) {

@@ -84,6 +84,25 @@ fn assert_lines(world: &World, is_compact: bool, people: &Range<u32>) {
     assert!(found.into_iter().eq(wanted.map(line)), "{people:?}");
 }
 
+#[test]
+fn a_scan_among_a_few_people_returns_exactly_their_rows() {
+    let world = world();
+    // The rows of 5,461 are on two pages of the second run, and 12,000 has none.
+    let ordinals = [0, 1, 700, 5_461, 11_999, 12_000];
+    let people: Arc<[i64]> = Arc::from(ordinals.map(|ordinal| person(ordinal).get()));
+    let table = ShardTable::new(world.tables[0].clone(), Zone::UTC).among(Some(people));
+    let streams = table.streams(&scan_context(&world.runtime), &["qty"], &[]);
+    let rows = stream::iter(streams.expect("opens")).flatten();
+    let batches: Vec<RecordBatch> = block_on(rows.try_collect()).expect("reads");
+    let mut found: Vec<i64> = Vec::new();
+    for batch in &batches {
+        found.extend_from_slice(numbers(batch, "qty").expect("a column").values());
+    }
+    found.sort_unstable();
+    let expected = (0..ROWS).filter(|number| ordinals.contains(&(*number as u32 / 3)));
+    assert_eq!(found, Vec::from_iter(expected));
+}
+
 fn cached_bytes(world: &World) -> usize {
     let cache = world.runtime.reader().column_cache();
     cache.expect("a runtime has one").bytes()

@@ -54,6 +54,8 @@ pub(super) struct StoredRows {
     /// Applied to the sections before they are merged.
     early_filter: Option<Arc<EarlyFilter>>,
     pub(super) ranges: ColumnRanges,
+    /// If set, the rows of others than these ascending people may be skipped.
+    pub(super) among: Option<Arc<[i64]>>,
     /// Stored columns that are NULL in all matching rows.
     pub(super) null_columns: Vec<String>,
     /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
@@ -88,6 +90,7 @@ impl StoredRows {
             input_filters,
             early_filter: None,
             ranges,
+            among: None,
             null_columns: null_columns(filters, exposure),
             keeps_dictionaries: false,
             sorts_hot_rows: true,

@@ -38,6 +38,9 @@ use crate::run::{
 /// Larger row groups are not fetched ahead: no memory pool accounts for them.
 const READ_AHEAD_BYTES_MAX: i64 = 4 << 20;
 
+/// Finding a person's rows and skipping to them costs about as much as decoding so many rows.
+const ROWS_PER_SEARCHED_PERSON: u64 = 16;
+
 type Opening = BoxFuture<'static, Result<GroupRows, ParquetError>>;
 
 /// A scan of one section.
@@ -181,17 +184,27 @@ impl SectionScan {
         self.stored.cache_priority.filter(|_| !is_built_in)
     }
 
-    /// The rows to decode. One person's rows are found exactly: a page of each month's section
+    /// The rows to decode. Those of a few people are found exactly: a page of each month's section
     /// would cost far more than they do.
     async fn pages(&self, file: &mut SectionFile, footer: &ArrowReaderMetadata) -> Result<Pages> {
-        let people = self.stored.ranges.get(ONEID).copied();
-        if let Some(person) = people.filter(|people| people.min == people.max) {
-            let rows = file.person_rows(person.min).await;
+        if let Some(people) = self.few_people() {
+            let rows = file.people_rows(people).await;
             if let Some(rows) = rows.map_err(|error| self.failed(error))? {
-                return Ok(Pages::of(footer, vec![rows]));
+                return Ok(Pages::of(footer, rows));
             }
         }
         Ok(needed_pages(footer, &self.stored))
+    }
+
+    /// The only people whose rows are needed of the section, if they are few.
+    pub(super) fn few_people(&self) -> Option<&[i64]> {
+        let range = self.stored.ranges.get(ONEID);
+        if let Some(person) = range.filter(|range| range.min == range.max) {
+            return Some(std::slice::from_ref(&person.min));
+        }
+        let section = &self.run.sections[self.section];
+        let people = section.oneid.select(self.stored.among.as_deref()?);
+        (people.len() as u64 * ROWS_PER_SEARCHED_PERSON <= section.rows).then_some(people)
     }
 
     fn constant_event(&self) -> Option<(String, ArrayRef)> {

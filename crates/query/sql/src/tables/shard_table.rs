@@ -39,6 +39,7 @@ pub struct ShardTable {
     row_scope: Option<Arc<OrdinalSet>>,
     rewind: Option<Rewind>,
     keeps_dictionaries: bool,
+    among: Option<Arc<[i64]>>,
 }
 
 impl ShardTable {
@@ -57,6 +58,7 @@ impl ShardTable {
             row_scope: None,
             rewind,
             keeps_dictionaries: false,
+            among: None,
         }
     }
 
@@ -66,6 +68,12 @@ impl ShardTable {
     pub(crate) fn with_dictionaries(mut self) -> Self {
         self.keeps_dictionaries = true;
         self
+    }
+
+    /// The same table, but [`Self::streams`] may skip the rows of others than these ascending
+    /// people.
+    pub(crate) fn among(self, among: Option<Arc<[i64]>>) -> Self {
+        Self { among, ..self }
     }
 
     /// The same table with only these people's rows. A reference table stays whole.
@@ -212,6 +220,7 @@ impl ShardTable {
         let filters: Vec<Expr> = filters.cloned().collect();
         let combine = self.combine();
         let mut stored = StoredRows::new(&self.at, &self.exposure, &filters);
+        Arc::make_mut(&mut stored).among.clone_from(&self.among);
         if self.keeps_dictionaries && combine == Combine::Each {
             stored = stored.with_dictionaries().cached();
         } else if self.keeps_dictionaries && self.at.schema.kind.has_key() {

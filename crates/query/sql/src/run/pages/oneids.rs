@@ -8,18 +8,17 @@ use super::delta::{DeltaValues, GROUP_VALUES};
 #[derive(Debug)]
 pub(super) struct OneIdPage {
     values: DeltaValues,
-    /// By group, minus the page's first OneID.
-    previous: Vec<u32>,
+    previous: Vec<i64>,
 }
 
 impl OneIdPage {
-    /// `None` if the page is empty, or its values are not those of one shard.
+    /// `None` if the page is empty.
     pub(super) fn new(values: DeltaValues) -> Option<Self> {
         let mut previous = Vec::with_capacity(values.groups());
         let mut decoded = [values.first; GROUP_VALUES];
         for group in 0..values.groups() {
             let last = decoded[GROUP_VALUES - 1];
-            previous.push(u32::try_from(last.checked_sub(values.first)?).ok()?);
+            previous.push(last);
             values.decode(group, last, &mut decoded);
         }
         (values.count > 0).then_some(Self { values, previous })
@@ -36,14 +35,13 @@ impl OneIdPage {
 
     fn rows_below(&self, oneid: i64) -> usize {
         let (first, count) = (self.values.first, self.values.count);
-        let previous = |offset: &u32| first + i64::from(*offset);
-        let groups = self.previous.partition_point(|own| previous(own) < oneid);
+        let groups = self.previous.partition_point(|own| *own < oneid);
         let Some(group) = groups.checked_sub(1) else {
             return usize::from(first < oneid);
         };
         let (mut decoded, before) = ([0; GROUP_VALUES], 1 + group * GROUP_VALUES);
-        let start = previous(&self.previous[group]);
-        self.values.decode(group, start, &mut decoded);
+        self.values
+            .decode(group, self.previous[group], &mut decoded);
         let decoded = &decoded[..GROUP_VALUES.min(count - before)];
         before + decoded.partition_point(|other| *other < oneid)
     }

@@ -88,6 +88,8 @@ fn a_page_of_oneids_has_each_persons_rows() {
     {
         let base = 3_i64 << 32;
         let mut oneids = Vec::from_iter((0..length).map(|_| base + random.random_range(0..people)));
+        // The rows of guests precede those of all people.
+        oneids[..length / 3].fill(1 << 22);
         oneids.sort_unstable();
         let page = DeltaValues::parse(encoded(&oneids)).and_then(OneIdPage::new);
         let page = page.expect("OneIDs");

@@ -53,7 +53,7 @@ pub(crate) fn stray_children(
             min: WAITING,
             max: DETACHED,
         };
-        parts = input_streams(context, child.clone(), &names, Vec::new(), waiting)?;
+        parts = input_streams(context, child.clone(), &names, Vec::new(), waiting, None)?;
     }
     for oneids in placed_ranges(owners.as_ref()) {
         let mut windows = Windows::new(context, oneids);

@@ -81,13 +81,14 @@ struct PendingRows {
 
 /// The rows of `at` in effect that are within `oneids`, as streams that each ascend by `oneid`.
 /// They have exactly the columns `names`, which include `oneid`, with their declared types or the
-/// compact forms of those. `filters` may skip rows.
+/// compact forms of those. `filters` may skip rows, and so may `among` those of other people.
 pub(super) fn input_streams(
     context: &TaskContext,
     at: TableAt,
     names: &[String],
     mut filters: Vec<Expr>,
     oneids: Bounds,
+    among: Option<Arc<[i64]>>,
 ) -> Result<Vec<Counting>> {
     if !at.may_have_rows() || oneids.min > oneids.max {
         return Ok(Vec::new());
@@ -107,7 +108,7 @@ pub(super) fn input_streams(
     }
     let names = Vec::from_iter(names.iter().map(String::as_str));
     let table = ShardTable::new(at, Zone::UTC).with_dictionaries();
-    let streams = table.streams(context, &names, &filters)?;
+    let streams = table.among(among).streams(context, &names, &filters)?;
     let declared = |rows: Counting| -> Counting {
         let schema = Arc::clone(&schema);
         rows.map(move |batch| declared_rows(&batch?, &schema, oneids))
@@ -172,7 +173,8 @@ impl Windows {
     ) -> Result<usize> {
         let input = self.inputs;
         self.inputs += 1;
-        for mut rows in input_streams(context, at, names, filters, self.oneids)? {
+        let among = self.among.clone();
+        for mut rows in input_streams(context, at, names, filters, self.oneids, among)? {
             if let Some(people) = self.among.clone() {
                 rows = rows.map(move |batch| rows_of(&batch?, &people)).boxed();
             }

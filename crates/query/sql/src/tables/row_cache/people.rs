@@ -15,7 +15,6 @@ use super::cache::{BlockColumns, RowCache, SectionReader};
 use super::packed::{PackedColumn, gather};
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, tag_data_type};
 use crate::columns::numbers;
-use crate::run::Bounds;
 use crate::runtime::SqlRuntime;
 use crate::tables::exposure::{EVENT, Exposure, labelled};
 use crate::tables::outcome_filter::FILTER_COLUMNS;
@@ -41,7 +40,7 @@ impl RowCache {
         let runs = Vec::from_iter(at.runs_to_read());
         for run in runs {
             for (number, meta) in run.sections.iter().enumerate() {
-                let people = within(people, meta.oneid);
+                let people = meta.oneid.select(people);
                 if people.is_empty() || !at.may_show(meta) {
                     continue;
                 }
@@ -73,11 +72,6 @@ impl RowCache {
             ..at.clone()
         }))
     }
-}
-
-fn within(people: &[i64], bounds: Bounds) -> &[i64] {
-    let later = &people[people.partition_point(|oneid| *oneid < bounds.min)..];
-    &later[..later.partition_point(|oneid| *oneid <= bounds.max)]
 }
 
 /// `oneid`, and then `columns` with those that decide which rows are in effect.
@@ -159,7 +153,7 @@ async fn find_rows(
     all: &mut Vec<FoundRows>,
 ) -> Result<usize, Error> {
     let (schema, blocks) = (section.schema(), section.blocks());
-    let has_people = |block: &usize| !within(people, blocks[*block].oneids).is_empty();
+    let has_people = |block: &usize| !blocks[*block].oneids.select(people).is_empty();
     let wanted: Vec<usize> = (0..blocks.len()).filter(has_people).collect();
     let positions = positions(schema, names);
     let fields = Vec::from_iter(positions.iter().map(|at| Arc::clone(&schema.fields()[*at])));
@@ -176,7 +170,7 @@ async fn find_rows(
     let groups = Vec::from_iter(wanted.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
     for group in groups {
         for (block, columns) in group.iter().zip(section.read(group, &positions).await?) {
-            let rows = columns[0].rows_with(within(people, blocks[*block].oneids));
+            let rows = columns[0].rows_with(blocks[*block].oneids.select(people));
             count += rows.len();
             if !rows.is_empty() {
                 let kept = FoundBlock::new(&found.fields, columns, rows)?;
