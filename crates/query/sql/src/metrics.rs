@@ -12,7 +12,7 @@ pub const LATE_SECONDS: &str = "tagma_sql_late_seconds";
 pub const MEMORY_BYTES: &str = "tagma_sql_memory_bytes";
 /// Bytes that they hold on disk.
 pub const SPILL_BYTES: &str = "tagma_sql_spill_bytes";
-/// Bytes of blocks and decoded columns that are cached.
+/// Bytes of the cached columns of blocks.
 pub const COLUMN_CACHE_BYTES: &str = "tagma_sql_column_cache_bytes";
 /// Large queries that were considered for the workers, by `outcome`.
 pub const DISTRIBUTED: &str = "tagma_sql_distributed_total";

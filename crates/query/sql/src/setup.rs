@@ -8,7 +8,7 @@ use object_store::ObjectStore;
 use crate::blocks::BlockCache;
 use crate::global::{GroupStore, PlanCache};
 use crate::person_rows::PLAN_READERS;
-use crate::run::{BlockReader, ColumnCache};
+use crate::run::BlockReader;
 use crate::runtime::{Extension, SqlRuntime, SqlRuntimeOptions};
 use crate::tag_run::RecentOutlines;
 
@@ -30,24 +30,19 @@ impl SqlRuntime {
             .with_extension(PlanCache::default())
             .with_extension(RecentOutlines::default())
             .with_extension(GroupStore::new(options.memory_bytes));
-        Ok(runtime.with_caches())
+        Ok(runtime.with_block_cache())
     }
 
     /// One with the same memory, disk and time, that reads runs from `store` through a cache of its
     /// own: what the queries of both hold counts together.
     pub fn beside(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> Self {
         let reader = BlockReader::new(store, cached_blocks);
-        self.clone().with_reader(reader).with_caches()
+        self.clone().with_reader(reader).with_block_cache()
     }
 
-    /// Keeps blocks in the memory that queries do not use, and decoded columns in the rest of it.
-    fn with_caches(self) -> Self {
+    /// Keeps blocks in the memory that queries do not use.
+    fn with_block_cache(self) -> Self {
         let blocks = BlockCache::new(self.idle_memory());
-        let runtime = self.with_extension(blocks);
-        let idle = runtime.idle_memory();
-        let blocks = runtime.extension::<BlockCache>();
-        let columns = ColumnCache::new(move || idle().saturating_sub(blocks.bytes()));
-        let reader = runtime.reader().clone().with_column_cache(columns);
-        runtime.with_reader(reader)
+        self.with_extension(blocks)
     }
 }

@@ -251,7 +251,7 @@ fn check_snapshot(shop: &Shop, snapshot: &Snapshot, check: Check) -> Result<()> 
         all.extend(queries::audiences(&sales));
         all.extend(queries::analyses(&sales));
     }
-    // Pages are read before and after the scans that cache the decoded columns.
+    // Pages are read before and after the scans that keep blocks and row masks.
     check_pages(shop, snapshot, &sales)?;
     for query in &all {
         check_query(shop, query, snapshot.index)?;

@@ -55,14 +55,9 @@ struct Account {
 pub(crate) struct ScanMeter(Arc<Account>);
 
 /// Bytes that count until this is dropped.
-pub(crate) struct Metered {
-    bytes: usize,
-    account: Arc<Account>,
-}
-
 struct MeteredBytes {
     bytes: Bytes,
-    _metered: Metered,
+    account: Arc<Account>,
 }
 
 impl ScanMeter {
@@ -75,16 +70,9 @@ impl ScanMeter {
 
     /// The same bytes, which count until their last slice is dropped.
     pub(crate) fn track(&self, bytes: Bytes) -> Bytes {
-        Bytes::from_owner(MeteredBytes {
-            _metered: self.count(bytes.len()),
-            bytes,
-        })
-    }
-
-    pub(crate) fn count(&self, bytes: usize) -> Metered {
         let account = Arc::clone(&self.0);
-        account.scan_bytes.fetch_add(bytes, Relaxed);
-        Metered { bytes, account }
+        account.scan_bytes.fetch_add(bytes.len(), Relaxed);
+        Bytes::from_owner(MeteredBytes { bytes, account })
     }
 }
 
@@ -94,9 +82,9 @@ impl AsRef<[u8]> for MeteredBytes {
     }
 }
 
-impl Drop for Metered {
+impl Drop for MeteredBytes {
     fn drop(&mut self) {
-        self.account.scan_bytes.fetch_sub(self.bytes, Relaxed);
+        self.account.scan_bytes.fetch_sub(self.bytes.len(), Relaxed);
     }
 }
 

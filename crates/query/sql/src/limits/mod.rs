@@ -3,6 +3,6 @@
 mod memory;
 mod stop;
 
-pub(crate) use self::memory::{Metered, ScanMeter, SqlMemory};
+pub(crate) use self::memory::{ScanMeter, SqlMemory};
 pub use self::stop::{Late, Stop};
 pub(crate) use self::stop::{Stopped, spelled, stop_check, stopping};

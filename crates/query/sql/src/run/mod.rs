@@ -15,7 +15,6 @@
 //! or all others; each is sorted by (oneid, time, _seq), see [`sort_columns`].
 
 mod checks;
-mod column_cache;
 mod column_chunk;
 mod compact_types;
 mod cursor;
@@ -46,7 +45,6 @@ mod timeline_writer;
 mod verified;
 mod whole_people;
 
-pub(crate) use self::column_cache::{CacheAccess, CachePriority, ColumnCache, GroupKey, Need};
 pub(crate) use self::compact_types::{plain_type, widened, with_compact_types};
 pub(crate) use self::encode::as_read;
 pub use self::encode::encode_run;

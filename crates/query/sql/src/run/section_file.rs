@@ -97,8 +97,7 @@ impl SectionFile {
         oneid: i64,
     ) -> Result<Option<Range<usize>>> {
         let section = self.section;
-        let cached = || self.reader.cached_person_rows(&self.run, section, oneid);
-        if let Some(rows) = index.rows(section, oneid).or_else(cached) {
+        if let Some(rows) = index.rows(section, oneid) {
             return Ok(Some(rows));
         }
         let reads_ahead = self.reader.has_room_for_person_indexes();

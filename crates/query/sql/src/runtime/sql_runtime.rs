@@ -197,11 +197,7 @@ impl SqlRuntime {
                 extension.trim(Instant::now());
                 bytes += extension.bytes();
             }
-            if let Some(columns) = self.reader.column_cache() {
-                columns.trim(Instant::now());
-                bytes += columns.bytes();
-                metrics::column_cache_changed(std::mem::replace(&mut reported, bytes), bytes);
-            }
+            metrics::column_cache_changed(std::mem::replace(&mut reported, bytes), bytes);
             self.resources.divide_spill_space();
         }
     }

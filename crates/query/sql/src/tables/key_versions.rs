@@ -14,7 +14,6 @@ use tagma_core::time::Zone;
 
 use super::exposure::Exposure;
 use super::scan::StoredRows;
-use super::section_rows::copied;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::run::widened;
@@ -72,9 +71,9 @@ impl TableAt {
     }
 }
 
-/// A column with its stored type, which does not hold a cached one.
+/// A column with its stored type.
 fn plain(column: &ArrayRef) -> Result<ArrayRef, ArrowError> {
-    widened(column.as_ref())?.map_or_else(|| copied(column), Ok)
+    Ok(widened(column.as_ref())?.unwrap_or_else(|| Arc::clone(column)))
 }
 
 /// At least the rows in which each column has one of its `wanted` values.

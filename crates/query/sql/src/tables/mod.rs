@@ -86,7 +86,6 @@ pub use self::retracted::{Retracted, RetractedLoad};
 pub(crate) use self::row_cache::people_batch;
 pub use self::row_cache::{ChangedPeople, ChangedRows, RowCache, RowCacheBudget};
 pub(crate) use self::scan::BATCH_ROWS;
-pub(crate) use self::section_rows::copied;
 pub use self::shard_table::ShardTable;
 pub use self::superseded::{SplitPart, is_superseded};
 pub use self::table_at::{TableAt, TableHistory};

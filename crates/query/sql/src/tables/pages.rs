@@ -28,20 +28,8 @@ pub(super) struct GroupPages {
 }
 
 impl GroupPages {
-    pub(super) fn needed_rows(&self) -> usize {
-        self.rows.iter().map(Range::len).sum()
-    }
-
     pub(super) fn is_partial(&self) -> bool {
-        self.needed_rows() < self.total
-    }
-
-    /// All rows of the same group.
-    pub(super) fn whole(&self) -> Self {
-        Self {
-            rows: Vec::from_iter(std::iter::once(0..self.total)),
-            ..*self
-        }
+        self.rows.iter().map(Range::len).sum::<usize>() < self.total
     }
 }
 

@@ -1,4 +1,4 @@
-//! Scans give the same rows whichever of their columns are cached.
+//! Scans give the same rows however the pages of a row group are selected and decoded.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,7 +15,6 @@ use tagma_core::time::Zone;
 use super::context::scan_context;
 use super::shard_table::ShardTable;
 use crate::columns::numbers;
-use crate::run::SectionFile;
 use crate::test_world::{Row, World, block_on, name, person, row, table};
 
 /// Each person has three rows, and `qty` is the number of a row.
@@ -103,68 +102,12 @@ fn a_scan_among_a_few_people_returns_exactly_their_rows() {
     assert_eq!(found, Vec::from_iter(expected));
 }
 
-fn cached_bytes(world: &World) -> usize {
-    let cache = world.runtime.reader().column_cache();
-    cache.expect("a runtime has one").bytes()
-}
-
 #[test]
-fn cached_and_decoded_columns_line_up() {
+fn all_pages_some_pages_and_one_person_have_the_stored_values() {
+    let world = world();
     for is_compact in [false, true] {
         for people in [0..12_000, 11_500..12_000, 7_000..7_001] {
-            let world = world();
             assert_lines(&world, is_compact, &people);
-            world.runtime.reader().evict(&|_| true);
-            assert_eq!(cached_bytes(&world), 0);
-            scan(&world, !is_compact, &["qty"], &[]);
-            let with_one_column = cached_bytes(&world);
-            // Reads of a few rows cache the other columns at their third miss.
-            for _ in 0..4 {
-                assert_lines(&world, is_compact, &people);
-            }
-            assert!(cached_bytes(&world) > with_one_column);
         }
-    }
-}
-
-#[test]
-fn cached_oneids_show_which_sections_have_a_person() {
-    // The rows of person 5 span two row groups, which have 131,072 rows.
-    let ordinal = |number: u32| match number {
-        0..131_070 => 3,
-        131_070..131_074 => 5,
-        _ => 9,
-    };
-    let rows = Vec::from_iter((0..131_076).map(|number| Row {
-        row: number % 1_000,
-        ..row(ordinal(number), u64::from(1 + number / 1_000), "paid")
-    }));
-    let mut world = World::new();
-    world.add(table("t", TableKind::Events), 999, &[], &[&rows[..]]);
-    let run = &world.tables[0].runs[0];
-    let reader = world.runtime.reader();
-    let sections = |ordinal| reader.sections_with_person(run, person(ordinal).get());
-    scan(&world, true, &["qty"], &[]);
-    assert_eq!(sections(4), [0], "one scan of events caches nothing");
-    scan(&world, true, &["qty"], &[]);
-    let people = [
-        (3, 0..131_070),
-        (4, 131_070..131_070),
-        (5, 131_070..131_074),
-        (9, 131_074..131_076),
-    ];
-    for (ordinal, expected) in people {
-        assert_eq!(sections(ordinal).is_empty(), expected.is_empty());
-        let mut file = SectionFile::new(reader.clone(), Arc::clone(run), 0);
-        let found = block_on(file.person_rows(person(ordinal).get()));
-        assert_eq!(found.expect("reads"), Some(expected));
-    }
-}
-
-#[test]
-fn a_plain_batch_does_not_hold_its_cached_column() {
-    let world = world();
-    for batch in scan(&world, false, &["qty"], &[]) {
-        assert!(batch["qty"].get_buffer_memory_size() <= 9 * batch.num_rows() + 128);
     }
 }

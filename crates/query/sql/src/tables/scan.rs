@@ -11,7 +11,7 @@ use datafusion::logical_expr::Expr;
 use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{Stream, StreamExt, stream};
-use tagma_core::schema::{Derivation, LineLink, Name, TableKind, TableSchema};
+use tagma_core::schema::{Derivation, LineLink, Name, TableSchema};
 
 use super::early_filter::EarlyFilter;
 use super::exposure::Exposure;
@@ -29,7 +29,7 @@ use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
 use super::time_bounds::{SeenTimes, outer_and_inner_periods};
 use crate::arrow_types::{ONEID, stored_schema};
-use crate::run::{BlockReader, Bounds, CachePriority, sort_columns};
+use crate::run::{BlockReader, Bounds, sort_columns};
 
 /// The maximum number of rows in a batch.
 pub(crate) const BATCH_ROWS: usize = 8_192;
@@ -61,9 +61,6 @@ pub(super) struct StoredRows {
     /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
     /// with 64 bits.
     pub(super) keeps_dictionaries: bool,
-    /// `None` if decoded columns are not kept. SQL reads a table without a key mostly in nightly
-    /// runs, and then decoding in batches is faster.
-    pub(super) cache_priority: Option<CachePriority>,
     /// Whether the rows in memory are sorted for the consumer.
     sorts_hot_rows: bool,
 }
@@ -94,23 +91,7 @@ impl StoredRows {
             null_columns: null_columns(filters, exposure),
             keeps_dictionaries: false,
             sorts_hot_rows: true,
-            cache_priority: match at.schema.kind {
-                TableKind::Reference => Some(CachePriority::High),
-                TableKind::Keyed => Some(CachePriority::Low),
-                TableKind::Events | TableKind::Attributes => None,
-            },
         })
-    }
-
-    /// The same rows, for a kind of query that is asked again and again.
-    pub(super) fn cached(self: Arc<Self>) -> Arc<Self> {
-        let mut rows = Arc::unwrap_or_clone(self);
-        rows.cache_priority = Some(if rows.at.schema.kind.has_key() {
-            CachePriority::High
-        } else {
-            CachePriority::HighIfRepeated
-        });
-        Arc::new(rows)
     }
 
     /// The same rows, for a consumer of [`Self::parts`] that also reads the compact types.

@@ -6,13 +6,10 @@
 use std::sync::Arc;
 use std::vec;
 
-use arrow::array::{
-    ArrayRef, BooleanArray, MutableArrayData, RecordBatch, StringArray, make_array, new_null_array,
-};
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch, StringArray, new_null_array};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::{CastOptions, cast_with_options, filter_record_batch};
 use arrow::datatypes::{DataType, Field, FieldRef, Schema, SchemaRef};
-use arrow::error::ArrowError;
 use datafusion::common::runtime::SpawnedTask;
 use datafusion::common::{DataFusionError, Result};
 use futures::future::BoxFuture;
@@ -21,7 +18,6 @@ use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::ColumnChunkMetaData;
 use tagma_cells::convert_column;
-use tagma_core::journal::BUILT_IN;
 
 use super::hidden::SectionMask;
 use super::hot::visible_rows;
@@ -31,8 +27,7 @@ use super::scan::StoredRows;
 use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::columns::numbers;
 use crate::run::{
-    BlockReader, Bounds, CacheAccess, CachePriority, Error, Resorter, RunMeta, SectionFile,
-    plain_type, sort_columns, widened,
+    BlockReader, Bounds, Error, Resorter, RunMeta, SectionFile, plain_type, sort_columns, widened,
 };
 
 /// Larger row groups are not fetched ahead: no memory pool accounts for them.
@@ -64,8 +59,6 @@ struct OpenSection {
     is_all_visible: bool,
     /// Whether it may have rows of other owners than the scan's.
     has_other_owners: bool,
-    /// Whether the consumer reads compact types.
-    stays_compact: bool,
     shown: SectionMask,
     /// The name of the event column and a full batch of it, if the section has a single event.
     event: Option<(String, ArrayRef)>,
@@ -90,9 +83,7 @@ impl SectionScan {
             })
         };
         let resorter = self.resorter();
-        let cache = reader.column_cache().zip(self.cache_priority());
-        let cache = cache.map(|(cache, priority)| cache.access(priority));
-        let opened = stream::once(self.open(reader, cache).boxed());
+        let opened = stream::once(self.open(reader).boxed());
         let rows = opened.map_ok(batches).try_flatten();
         let Some(mut resorter) = resorter else {
             return rows.boxed();
@@ -114,7 +105,7 @@ impl SectionScan {
         is_ordered.then_some(resorter)
     }
 
-    async fn open(self, reader: BlockReader, cache: Option<CacheAccess>) -> Result<OpenSection> {
+    async fn open(self, reader: BlockReader) -> Result<OpenSection> {
         let mut file = SectionFile::new(reader.clone(), Arc::clone(&self.run), self.section);
         let footer = file.metadata().await.map_err(|error| self.failed(error))?;
         let pages = self.pages(&mut file, &footer).await?;
@@ -147,16 +138,14 @@ impl SectionScan {
         let chunks = first_group.flat_map(|group| positions.iter().map(|at| group.column(*at)));
         let group_bytes: i64 = chunks.map(ColumnChunkMetaData::compressed_size).sum();
         // Sorting again would concatenate the dictionaries.
-        let stays_compact = self.stored.keeps_dictionaries && self.resorter().is_none();
+        let is_compact = self.stored.keeps_dictionaries && self.resorter().is_none();
         let columns = Arc::new(SectionColumns {
             reader,
-            table: self.stored.at.schema.name.clone(),
             run: Arc::clone(&self.run),
             section: self.section,
             footer,
             positions,
-            is_compact: stays_compact || cache.is_some(),
-            cache,
+            is_compact,
             batch_rows: self.batch_rows,
         });
         let mut remaining = pages.groups.into_iter();
@@ -167,7 +156,6 @@ impl SectionScan {
             sources,
             is_all_visible,
             has_other_owners,
-            stays_compact,
             shown,
             event,
             current: None,
@@ -176,12 +164,6 @@ impl SectionScan {
             remaining,
             reads_ahead: group_bytes <= READ_AHEAD_BYTES_MAX,
         })
-    }
-
-    /// Built-in tables are large and rarely scanned.
-    fn cache_priority(&self) -> Option<CachePriority> {
-        let is_built_in = BUILT_IN.contains(&self.stored.at.schema.name.as_str());
-        self.stored.cache_priority.filter(|_| !is_built_in)
     }
 
     /// The rows to decode. Those of a few people are found exactly: a page of each month's section
@@ -240,10 +222,9 @@ fn read_ahead(opening: Opening) -> Opening {
 impl OpenSection {
     async fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
         loop {
-            if let Some(current) = &mut self.current
-                && let Some(stored) = current.next().map_err(|error| self.scan.failed(error))?
-            {
-                return self.visible(&stored).map(Some);
+            if let Some(stored) = self.current.as_mut().and_then(Iterator::next) {
+                let stored = stored.map_err(|error| self.scan.failed(error.into()))?;
+                return self.visible(stored.columns()).map(Some);
             }
             self.current = None;
             let Some(next) = self.next.take() else {
@@ -278,25 +259,11 @@ impl OpenSection {
                 None => owned,
             });
         }
-        let rows = batch.num_rows();
         if let Some(shown) = shown {
             let own = batch.project(&Vec::from_iter(0..self.scan.schema.fields().len()))?;
             batch = filter_record_batch(&own, &BooleanArray::new(shown, None))?;
         }
-        if self.stays_compact || self.columns.cache.is_none() {
-            return Ok(batch);
-        }
-        let is_slice = batch.num_rows() == rows;
-        let plain = |column: &ArrayRef| match widened(column)? {
-            Some(wide) => Ok(wide),
-            None if is_slice => copied(column),
-            None => Ok(Arc::clone(column)),
-        };
-        let columns: Result<_, ArrowError> = batch.columns().iter().map(plain).collect();
-        Ok(RecordBatch::try_new(
-            Arc::clone(&self.scan.schema),
-            columns?,
-        )?)
+        Ok(batch)
     }
 
     /// Which rows of `batch` belong to the scan's owners; `None`: all.
@@ -349,16 +316,4 @@ pub(super) fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayR
         ..CastOptions::default()
     };
     Ok(cast_with_options(&column, declared, &strict)?)
-}
-
-/// DataFusion's operators would account for all of a cached column with each slice of it. A slice
-/// that has most of its buffers is not copied.
-pub(crate) fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
-    let data = slice.to_data();
-    if data.get_buffer_memory_size() <= 2 * data.get_slice_memory_size()? {
-        return Ok(Arc::clone(slice));
-    }
-    let mut copy = MutableArrayData::new(vec![&data], false, data.len());
-    copy.try_extend(0, 0, data.len())?;
-    Ok(make_array(copy.freeze()))
 }

@@ -222,9 +222,7 @@ impl ShardTable {
         let mut stored = StoredRows::new(&self.at, &self.exposure, &filters);
         Arc::make_mut(&mut stored).among.clone_from(&self.among);
         if self.keeps_dictionaries && combine == Combine::Each {
-            stored = stored.with_dictionaries().cached();
-        } else if self.keeps_dictionaries && self.at.schema.kind.has_key() {
-            stored = stored.cached();
+            stored = stored.with_dictionaries();
         }
         let parts = match combine {
             Combine::Each if self.keeps_dictionaries => stored.parts(&columns, context)?,

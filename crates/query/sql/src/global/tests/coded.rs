@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use datafusion::physical_plan::displayable;
-use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::schema::{KeyScope, TableKind};
 use tagma_core::{AsOf, LogIndex};
 
@@ -18,7 +16,6 @@ use crate::global::split::Splitter;
 use crate::lowering::Consumer;
 use crate::runtime::on_deep_stack;
 use crate::session::{SessionSpec, Stop, build_session};
-use crate::tables::{ShardTable, scan_context};
 use crate::tag_run::ShardAt;
 use crate::test_world::{
     DAY, FakePeople, MARCH, Row, World, batch, block_on, name, row, shard, table,
@@ -163,23 +160,11 @@ fn filtered_groups_by_codes_equal_those_of_the_rows() {
     assert_filtered_groups(&world_of(&rows), &rows);
 }
 
-/// The dictionary of `kind` in each batch that has one.
-fn dictionaries(world: &World) -> Vec<ArrayRef> {
-    let table = ShardTable::new(world.tables[0].clone(), world.zone).with_dictionaries();
-    let streams = table.streams(&scan_context(&world.runtime), &["kind"], &[]);
-    let rows = stream::iter(streams.expect("opens")).flatten();
-    let batches: Vec<RecordBatch> = block_on(rows.try_collect()).expect("reads");
-    let coded = batches
-        .iter()
-        .filter_map(|batch| batch["kind"].as_any_dictionary_opt());
-    coded.map(|kinds| Arc::clone(kinds.values())).collect()
-}
-
 #[test]
-fn the_shared_dictionaries_of_a_keyed_table_give_the_same_groups() {
+fn the_differing_dictionaries_of_a_keyed_table_give_the_same_groups() {
     let mut rows = lines();
     for one in &mut rows {
-        // The second run extends the dictionary, so later runs have strings without a row.
+        // The second run has other strings than the rest.
         let first = if one.row / 400 == 2 { 3 } else { 0 };
         let kind = KINDS[first + chance(one.row, 3) as usize];
         one.event = one.event.and(Some(kind));
@@ -194,7 +179,6 @@ fn the_shared_dictionaries_of_a_keyed_table_give_the_same_groups() {
     world.add(schema, 190, parts[0], &parts[1..]);
     rows.retain(|one| one.index <= 190);
 
-    // The first query decodes the columns, and the others find them cached.
     let sql = by_kind(LINES);
     assert_totals(&world, &sql, &totals(rows.iter()));
     assert_filtered_groups(&world, &rows);
@@ -203,17 +187,6 @@ fn the_shared_dictionaries_of_a_keyed_table_give_the_same_groups() {
         |one: &&Row| matches!(one.event, Some("cart" | "void")) && one.amount >= Some(500);
     let sum: i64 = rows.iter().filter(matches).filter_map(|one| one.qty).sum();
     assert_totals(&world, sql, &[vec![sum.to_string()]]);
-
-    let found = dictionaries(&world);
-    assert_eq!(found.len(), 4);
-    let is_shared = |own: &ArrayRef| {
-        let same = found
-            .iter()
-            .filter(|other| own.to_data().ptr_eq(&other.to_data()));
-        same.count() > 1
-    };
-    assert!(found.iter().any(is_shared));
-    assert!(found.iter().any(|strings| strings.len() == KINDS.len()));
 }
 
 #[test]

@@ -21,7 +21,6 @@ use tagma_store::DiskCache;
 use super::extents::{CacheKey, ENTRY_BYTES, ExtentCache};
 use crate::limits::ScanMeter;
 use crate::run::checks::{BLOCK_BYTES, check_of};
-use crate::run::column_cache::{ColumnCache, GroupKey};
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
 use crate::run::pages::PersonIndex;
@@ -68,7 +67,6 @@ pub struct BlockReader {
     footers: Arc<WeightedCache<CacheKey, ArrowReaderMetadata>>,
     person_indexes: Arc<WeightedCache<CacheKey, Arc<PersonIndex>>>,
     row_masks: Arc<WeightedCache<RowMaskKey, RowMask>>,
-    columns: Option<Arc<ColumnCache>>,
     /// The extents that point reads have recently read and not cached.
     uncached: Arc<WeightedCache<CacheKey, ()>>,
     is_for_point_reads: bool,
@@ -86,22 +84,10 @@ impl BlockReader {
             footers: Arc::new(WeightedCache::new(FOOTER_CACHE_BYTES)),
             person_indexes: Arc::new(WeightedCache::new(extent_bytes / PERSON_INDEX_PARTS)),
             row_masks: Arc::new(WeightedCache::new(ROW_MASK_CACHE_BYTES)),
-            columns: None,
             uncached: Arc::new(WeightedCache::new(UNCACHED_KEYS)),
             is_for_point_reads: false,
             meter: None,
         }
-    }
-
-    /// The same reader, whose scans can keep decoded columns in `columns`.
-    pub(crate) fn with_column_cache(mut self, columns: ColumnCache) -> Self {
-        self.columns = Some(Arc::new(columns));
-        self
-    }
-
-    /// Its cache of decoded columns.
-    pub(crate) fn column_cache(&self) -> Option<&Arc<ColumnCache>> {
-        self.columns.as_ref()
     }
 
     /// Reads through `disk` what is not in memory.
@@ -125,11 +111,6 @@ impl BlockReader {
             meter,
             ..self.clone()
         }
-    }
-
-    /// Set for an ad hoc query.
-    pub(crate) fn meter(&self) -> Option<&ScanMeter> {
-        self.meter.as_ref()
     }
 
     /// Bytes `range` of the sections of `run`, counted from the start of the run.
@@ -186,15 +167,12 @@ impl BlockReader {
             .collect())
     }
 
-    /// Drops the cached objects whose keys `is_evicted` selects, and all decoded columns.
+    /// Drops the cached objects whose keys `is_evicted` selects.
     pub fn evict(&self, is_evicted: &dyn Fn(&str) -> bool) {
         self.extents.evict(|(object, ..)| is_evicted(object));
         self.footers.evict(|(object, ..)| is_evicted(object));
         self.person_indexes.evict(|(object, ..)| is_evicted(object));
         self.row_masks.evict(|((object, ..), _)| is_evicted(object));
-        if let Some(columns) = &self.columns {
-            columns.clear();
-        }
     }
 
     /// For each of `rows` of a section, whether `excluded` lacks its `_seq`. `None` unless that was
@@ -240,33 +218,9 @@ impl BlockReader {
                 return false;
             }
             let rows = index.rows(*number, oneid);
-            let rows = rows.or_else(|| self.cached_person_rows(run, *number, oneid));
             rows.is_none_or(|own| !own.is_empty())
         };
         (0..run.sections.len()).filter(may_have_rows).collect()
-    }
-
-    /// The person's rows in a section, if the column cache has the OneIDs up to them.
-    /// Indexing the section takes longer than reading the rows.
-    pub(in crate::run) fn cached_person_rows(
-        &self,
-        run: &RunMeta,
-        section: usize,
-        oneid: i64,
-    ) -> Option<Range<usize>> {
-        let cache = self.columns.as_ref()?;
-        let mut rows = 0..0;
-        let mut searched = 0;
-        for group in 0.. {
-            let oneids = cache.oneids(&GroupKey::new(run, section, group))?;
-            rows.start += oneids.partition_point(|other| *other < oneid);
-            rows.end += oneids.partition_point(|other| *other <= oneid);
-            searched += oneids.len();
-            if rows.end < searched || searched as u64 == run.sections[section].rows {
-                break;
-            }
-        }
-        Some(rows)
     }
 
     /// The cached index of a run, or an empty one.

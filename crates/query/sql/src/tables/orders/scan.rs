@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
+use arrow::array::{ArrayRef, MutableArrayData, RecordBatch, make_array};
 use arrow::compute::concat_batches;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::{DataFusionError, Result};
@@ -16,7 +16,7 @@ use super::columns::{batch_bytes, converted, named, plain};
 use super::operator::{Operator, OperatorBuilder, TableRequest};
 use super::window::{ALL_ONEIDS, Windows};
 use crate::run::{Bounds, Error, sorted};
-use crate::tables::{BATCH_ROWS, Counting, TableAt, copied};
+use crate::tables::{BATCH_ROWS, Counting, TableAt};
 
 /// What a scan of a derived table returns.
 pub(crate) struct DerivedRead<'a> {
@@ -157,6 +157,17 @@ impl Output {
         }
         Ok(RecordBatch::try_new(Arc::clone(&self.schema), columns)?)
     }
+}
+
+/// A slice that has most of its buffers is not copied.
+fn copied(slice: &ArrayRef) -> Result<ArrayRef> {
+    let data = slice.to_data();
+    if data.get_buffer_memory_size() <= 2 * data.get_slice_memory_size()? {
+        return Ok(Arc::clone(slice));
+    }
+    let mut copy = MutableArrayData::new(vec![&data], false, data.len());
+    copy.try_extend(0, 0, data.len())?;
+    Ok(make_array(copy.freeze()))
 }
 
 fn sort_error(error: Error) -> DataFusionError {
