@@ -253,7 +253,7 @@ impl Numbers {
     }
 
     /// The rows that have one of `wanted`. Both ascend, and may repeat.
-    pub(crate) fn rows_with(&self, wanted: &[i64]) -> Vec<u32> {
+    pub fn rows_with(&self, wanted: &[i64]) -> Vec<u32> {
         let mut rows = Vec::with_capacity(wanted.len());
         let end = self.rows();
         // The searches do not depend on each other, so their loads overlap.

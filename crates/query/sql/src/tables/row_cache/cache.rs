@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use arrow::array::RecordBatch;
+use arrow::array::{Array, RecordBatch};
 use arrow::datatypes::SchemaRef;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use futures::TryStreamExt;
@@ -19,9 +19,9 @@ use parquet::arrow::async_reader::ParquetRecordBatchStreamBuilder;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
+use tagma_blocks::{Column, Numbers, Values};
 use tagma_core::job::Workload;
 
-use super::packed::PackedColumn;
 use crate::arrow_types::ONEID;
 use crate::run::{self, BlockReader, Bounds, RunMeta, SectionFile};
 use crate::runtime::SqlRuntime;
@@ -90,7 +90,7 @@ struct CachedSection {
     schema: SchemaRef,
     blocks: Vec<Block>,
     /// By block and then by field of `schema`.
-    columns: Vec<OnceLock<Arc<PackedColumn>>>,
+    columns: Vec<OnceLock<Arc<Column>>>,
     budget: RowCacheBudget,
     bytes: AtomicUsize,
 }
@@ -110,7 +110,7 @@ pub(super) struct SectionReader<'a> {
 }
 
 /// Some columns of one block.
-pub(super) type BlockColumns = Vec<Arc<PackedColumn>>;
+pub(super) type BlockColumns = Vec<Arc<Column>>;
 
 impl RowCache {
     /// An empty cache.
@@ -181,7 +181,7 @@ impl RowCache {
 }
 
 impl CachedSection {
-    fn slot(&self, block: usize, field: usize) -> &OnceLock<Arc<PackedColumn>> {
+    fn slot(&self, block: usize, field: usize) -> &OnceLock<Arc<Column>> {
         &self.columns[block * self.schema.fields().len() + field]
     }
 
@@ -207,8 +207,8 @@ impl CachedSection {
             let array = batch.column_by_name(self.schema.field(*field).name());
             let array = array.filter(|array| array.len() == self.blocks[block].rows.len());
             let array = array.ok_or(Error::Shape("a block was not decoded whole"))?;
-            let packed = Arc::new(PackedColumn::new(array)?);
-            let bytes = packed.memory_bytes();
+            let packed = Arc::new(Column::from_arrow(array)?.packed()?);
+            let bytes = memory_bytes(&packed);
             if self.budget.try_reserve(bytes) {
                 if slot.set(Arc::clone(&packed)).is_ok() {
                     self.bytes.fetch_add(bytes, Ordering::Relaxed);
@@ -286,6 +286,21 @@ impl SectionReader<'_> {
             .build()?;
         batches.try_collect().await
     }
+}
+
+/// Its rows are only copied, so a dictionary never gets an index.
+fn memory_bytes(column: &Column) -> usize {
+    let strings = match &column.values {
+        Values::Texts(_, dictionary) => dictionary.strings().get_buffer_memory_size(),
+        _ => 0,
+    };
+    size_of::<Column>() + column.row_bytes() + strings
+}
+
+/// The values of a stored column of integers, dates or instants.
+pub(super) fn integers(column: &Column) -> Result<&Numbers, Error> {
+    let numbers = column.numbers();
+    numbers.ok_or(Error::Shape("a column is not of integers"))
 }
 
 /// The blocks of a section whose OneIDs are within `all`.

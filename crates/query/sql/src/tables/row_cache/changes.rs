@@ -9,7 +9,7 @@ use tagma_core::LogIndex;
 use tagma_core::id::{Owners, RowSeq};
 use tagma_core::row_changes::{IndexedRows, RowSet};
 
-use super::cache::{RowCache, SectionReader};
+use super::cache::{RowCache, SectionReader, integers};
 use crate::arrow_types::{FROM, ONEID, SEQ, column_data_type};
 use crate::columns::numbers;
 use crate::tables::{Error, Retracted, TableAt};
@@ -61,10 +61,10 @@ impl ChangedPeople {
     }
 
     /// Adds one row, unless it belongs to other `owners`. The people may no longer ascend.
-    fn add_row(&mut self, owners: Owners, oneid: Option<i64>, time: Option<i64>) {
-        let Some(oneid) = oneid.filter(|oneid| owners.includes(*oneid)) else {
+    fn add_row(&mut self, owners: Owners, oneid: i64, time: Option<i64>) {
+        if !owners.includes(oneid) {
             return;
-        };
+        }
         self.first_time = self.first_time.min(time.unwrap_or(i64::MIN));
         if self.oneids.last() != Some(&oneid) {
             self.oneids.push(oneid);
@@ -122,7 +122,7 @@ impl ChangedRows {
     fn find_rows(
         &self,
         rows: usize,
-        seq_at: impl Fn(usize) -> Option<i64>,
+        seq_at: impl Fn(usize) -> i64,
         from_at: impl Fn(usize) -> Option<i64>,
         mut add: impl FnMut(usize),
     ) {
@@ -130,9 +130,7 @@ impl ChangedRows {
         let mut candidates = Vec::new();
         let mut seqs = Vec::new();
         for row in 0..rows {
-            let Some(seq) = seq_at(row) else {
-                continue;
-            };
+            let seq = seq_at(row);
             let bit = filter_bit(seq);
             let word = self.filter.get(bit / 64).copied().unwrap_or(0);
             if self.arrived.contains(&seq)
@@ -167,15 +165,12 @@ impl ChangedRows {
         let times = time_position(at, batch.schema_ref());
         let times = times.map(|own| Column::from_arrow(batch.column(own)));
         let times = times.transpose()?;
-        let time_at = |row: usize| {
-            let is_valid = |own: &&Column| own.nulls.as_ref().is_none_or(|all| all.is_valid(row));
-            Some(times.as_ref().filter(is_valid)?.numbers()?.value(row))
-        };
+        let time_at = |row: usize| integer_at(times.as_ref()?, row);
         self.find_rows(
             batch.num_rows(),
-            |row| Some(seqs.value(row)),
+            |row| seqs.value(row),
             |row| froms.is_valid(row).then(|| froms.value(row)),
-            |row| found.add_row(at.owners, Some(people.value(row)), time_at(row)),
+            |row| found.add_row(at.owners, people.value(row), time_at(row)),
         );
         Ok(())
     }
@@ -196,28 +191,33 @@ impl ChangedRows {
         let groups = Vec::from_iter(all.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
         for group in groups {
             for columns in section.read(group, &fields).await? {
-                let (people, seqs) = (&columns[0], &columns[1]);
+                let people = integers(&columns[0])?;
+                let seqs = integers(&columns[1])?;
                 let froms = columns.get(2).filter(|_| has_moved_rows);
                 let times = columns.get(names.len());
-                let moved = froms.and_then(|froms| froms.bounds());
-                if !seqs
-                    .bounds()
-                    .is_some_and(|all| self.may_be_among(all, moved))
-                {
+                let moved = froms.and_then(|froms| Some(froms.numbers()?.bounds()));
+                if !self.may_be_among(seqs.bounds(), moved) {
                     continue;
                 }
-                let time_at = |row: usize| times.and_then(|times| times.int(row));
+                let time_at = |row: usize| integer_at(times?, row);
                 self.find_rows(
                     people.rows(),
-                    |row| seqs.int(row),
-                    |row| froms.and_then(|froms| froms.int(row)),
-                    |row| found.add_row(at.owners, people.int(row), time_at(row)),
+                    |row| seqs.value(row),
+                    |row| integer_at(froms?, row),
+                    |row| found.add_row(at.owners, people.value(row), time_at(row)),
                 );
             }
             tokio::task::yield_now().await;
         }
         Ok(())
     }
+}
+
+/// The value of a column of integers, dates or instants.
+#[inline]
+fn integer_at(column: &Column, row: usize) -> Option<i64> {
+    let is_valid = column.nulls.as_ref().is_none_or(|all| all.is_valid(row));
+    Some(column.numbers().filter(|_| is_valid)?.value(row))
 }
 
 /// The position of the table's time among `stored` columns, if it had its present type there.

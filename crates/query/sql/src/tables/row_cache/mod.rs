@@ -1,12 +1,11 @@
 //! The rows of a few people, and the people whose rows have changed: what live tags read (ADR 28).
 //!
 //! Reading one person from Parquet decodes a page of every section, so a thousand people cost as
-//! much as a scan. `cache` keeps decoded blocks bit-packed (`packed`), where any row can be read
+//! much as a scan. `cache` keeps decoded blocks as packed columns, where any row can be read
 //! directly. `people` selects rows through it, and `changes` finds whose rows have changed.
 
 mod cache;
 mod changes;
-mod packed;
 mod people;
 #[cfg(test)]
 mod tests;

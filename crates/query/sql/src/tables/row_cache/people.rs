@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, Int64Array, RecordBatch, new_null_array};
-use arrow::compute::{concat_batches, filter_record_batch};
+use arrow::compute::{concat, concat_batches, filter_record_batch};
 use arrow::datatypes::{DataType, FieldRef, Schema};
 use futures::TryStreamExt;
 use tagma_core::schema::{CLEAR_COLUMN, Name};
 use tagma_core::time::Zone;
 use tagma_core::{OneId, Ordinal, ShardId};
 
-use super::cache::{BlockColumns, RowCache, SectionReader};
-use super::packed::{PackedColumn, gather};
+use super::cache::{RowCache, SectionReader, integers};
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, tag_data_type};
 use crate::columns::numbers;
 use crate::runtime::SqlRuntime;
@@ -53,7 +52,7 @@ impl RowCache {
         }
         // A scan has a fixed cost per batch, so rows with the same columns become one.
         let mut hot = Vec::new();
-        for rows in found.iter().filter(|rows| !rows.blocks.is_empty()) {
+        for rows in found.iter().filter(|own| own.rows > 0) {
             hot.push(rows.to_batch()?);
         }
         let mut projected = Vec::with_capacity(at.hot.len());
@@ -100,45 +99,20 @@ fn positions(schema: &Schema, names: &[&str]) -> Vec<usize> {
 /// Rows of sections that have the same of the wanted columns, with the same types.
 struct FoundRows {
     fields: Vec<FieldRef>,
-    blocks: Vec<FoundBlock>,
-}
-
-/// A block, and the wanted rows in it.
-struct FoundBlock {
-    columns: BlockColumns,
-    rows: Vec<u32>,
-}
-
-impl FoundBlock {
-    /// A block that the cache has no room for is reduced to the wanted rows. Otherwise a read of
-    /// many people would hold the whole table, outside of the cache's budget.
-    fn new(fields: &[FieldRef], columns: BlockColumns, rows: Vec<u32>) -> Result<Self, Error> {
-        if columns.iter().all(|column| Arc::strong_count(column) > 1) {
-            return Ok(Self { columns, rows });
-        }
-        let mut reduced = Vec::with_capacity(columns.len());
-        for (field, column) in fields.iter().zip(&columns) {
-            let array = gather(field.data_type(), &[(&**column, &rows[..])])?;
-            reduced.push(Arc::new(PackedColumn::new(&array)?));
-        }
-        Ok(Self {
-            columns: reduced,
-            rows: (0..rows.len() as u32).collect(),
-        })
-    }
+    /// By field, and then by block. They are copies, so they hold no block outside the budget.
+    parts: Vec<Vec<ArrayRef>>,
+    rows: usize,
 }
 
 impl FoundRows {
     fn to_batch(&self) -> Result<RecordBatch, Error> {
         let mut columns = Vec::with_capacity(self.fields.len() + 1);
-        for (position, field) in self.fields.iter().enumerate() {
-            let blocks = self.blocks.iter();
-            let parts = Vec::from_iter(blocks.map(|one| (&*one.columns[position], &one.rows[..])));
-            columns.push((field.name().as_str(), gather(field.data_type(), &parts)?));
+        for (field, parts) in self.fields.iter().zip(&self.parts) {
+            let parts = Vec::from_iter(parts.iter().map(AsRef::as_ref));
+            columns.push((field.name().as_str(), concat(&parts)?));
         }
         if self.fields.iter().all(|field| field.name() != FROM) {
-            let rows = self.blocks.iter().map(|block| block.rows.len()).sum();
-            columns.push((FROM, new_null_array(&DataType::Int64, rows)));
+            columns.push((FROM, new_null_array(&DataType::Int64, self.rows)));
         }
         Ok(RecordBatch::try_from_iter(columns)?)
     }
@@ -160,8 +134,9 @@ async fn find_rows(
     let known = all.iter().position(|found| found.fields == fields);
     if known.is_none() {
         all.push(FoundRows {
+            parts: vec![Vec::new(); fields.len()],
             fields,
-            blocks: Vec::new(),
+            rows: 0,
         });
     }
     let number = known.unwrap_or(all.len() - 1);
@@ -170,14 +145,17 @@ async fn find_rows(
     let groups = Vec::from_iter(wanted.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
     for group in groups {
         for (block, columns) in group.iter().zip(section.read(group, &positions).await?) {
-            let rows = columns[0].rows_with(blocks[*block].oneids.select(people));
+            let rows = integers(&columns[0])?.rows_with(blocks[*block].oneids.select(people));
+            if rows.is_empty() {
+                continue;
+            }
             count += rows.len();
-            if !rows.is_empty() {
-                let kept = FoundBlock::new(&found.fields, columns, rows)?;
-                found.blocks.push(kept);
+            for (parts, column) in found.parts.iter_mut().zip(&columns) {
+                parts.push(column.take(&rows)?.to_arrow()?);
             }
         }
     }
+    found.rows += count;
     Ok(count)
 }
 

@@ -7,11 +7,11 @@ use arrow::array::{
     ArrayRef, BinaryArray, BooleanArray, Decimal128Array, Int64Array, RecordBatch, StringArray,
 };
 use arrow::compute::{concat, concat_batches, filter_record_batch};
+use tagma_blocks::{Column, Numbers};
 use tagma_core::LogIndex;
 use tagma_core::schema::TableKind;
 use tagma_core::time::Zone;
 
-use super::packed::{PackedColumn, gather};
 use super::{ChangedRows, RowCache, RowCacheBudget};
 use crate::columns::numbers;
 use crate::tables::TableAt;
@@ -46,19 +46,22 @@ fn extreme_values_and_nulls_survive_packing() {
         Arc::new(decimals),
     ];
     for array in arrays {
-        let packed = PackedColumn::new(&array).expect("a stored type");
-        let parts = [(&packed, &[2_u32, 3][..]), (&packed, &[0_u32, 1][..])];
-        let found = gather(array.data_type(), &parts).expect("a stored type");
+        let found = repacked(&array, &[2, 3, 0, 1]);
         let expected = concat(&[&*array.slice(2, 2), &*array.slice(0, 2)]).expect("one type");
         assert_eq!(&found, &expected);
     }
 }
 
+/// These `rows` of `array`, as the cache packs and copies them.
+fn repacked(array: &ArrayRef, rows: &[u32]) -> ArrayRef {
+    let packed = Column::from_arrow(array).and_then(|column| column.packed());
+    let found = packed.and_then(|column| column.take(rows)?.to_arrow());
+    found.expect("a stored type")
+}
+
 fn assert_survives_packing(array: &ArrayRef) {
-    let packed = PackedColumn::new(array).expect("a stored type");
     let rows = Vec::from_iter(0..array.len() as u32);
-    let found = gather(array.data_type(), &[(&packed, &rows[..])]).expect("a stored type");
-    assert_eq!(&found, array);
+    assert_eq!(&repacked(array, &rows), array);
 }
 
 #[test]
@@ -87,14 +90,13 @@ fn a_value_is_found_however_unevenly_values_are_spread() {
     let spreads: [fn(i64) -> i64; 4] = [|_| 7, |n| n / 3 * 2, |n| n.pow(4), |n| -(500 - n).pow(4)];
     for spread in spreads {
         let values = Vec::from_iter((0..500).map(spread));
-        let array: ArrayRef = Arc::new(Int64Array::from(values.clone()));
-        let packed = PackedColumn::new(&array).expect("a stored type");
+        let packed = Numbers::new(values.clone()).packed();
         for value in values.iter().flat_map(|value| value - 1..=value + 1) {
             let below = |end| values.partition_point(|other| *other < end);
             let expected = Vec::from_iter(below(value) as u32..below(value + 1) as u32);
             assert_eq!(packed.rows_with(&[value]), expected);
         }
-        // So many values that each row is tested, some of them outside of the column's range.
+        // Many values, some of them outside of the column's range.
         let near = values
             .iter()
             .step_by(9)
