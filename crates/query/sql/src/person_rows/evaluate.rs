@@ -306,9 +306,12 @@ async fn ask_listed(
     Ok(results)
 }
 
-/// Makes the scans of `at` read from storage, and neither use nor build kept blocks.
-pub(super) fn without_blocks(at: &mut TableAt) {
-    at.history = None;
+/// Makes the scans of people's rows in `at` neither use nor build kept blocks, since most of those
+/// rows are missing. Reference tables are whole.
+fn without_blocks(at: &mut TableAt) {
+    if at.schema.kind.is_of_people() {
+        at.history = None;
+    }
     at.inputs.iter_mut().for_each(without_blocks);
 }
 

@@ -1,7 +1,6 @@
 //! One person's lines of a business event, with the values of the event's columns.
 //!
 //! Planning SQL takes far longer than reading them, so they are computed from a bound plan.
-//! Of each reference table, only the rows that these lines look up are ranked and hashed.
 
 use std::sync::Arc;
 
@@ -16,8 +15,7 @@ use tagma_core::segment::{LinePlan, RowQuery, RowSource};
 use tagma_core::time::Zone;
 use tagma_core::{OneId, Value, ValueType};
 
-use super::cells::{cell_of, declared};
-use super::evaluate::without_blocks;
+use super::cells::cell_of;
 use super::pruning::{needed, of_person};
 use super::reader::table;
 use super::recent::rows_of_person;
@@ -65,9 +63,7 @@ pub async fn person_lines(
         return Ok(Some(Vec::new()));
     };
     let stored = concat_batches(first.schema_ref(), &batches)?;
-    let mut references = looked_up(&context, tables, source, &stored).await?;
-    references.iter_mut().for_each(without_blocks);
-    let references = References::load(&context, source, &references).await?;
+    let references = References::load(&context, source, tables).await?;
     let columns = match line_columns(RowExprs::new(source, &references), plan, &stored) {
         Err(Error::Row(_)) => return Ok(None),
         other => other?,
@@ -140,35 +136,6 @@ async fn stored_rows(
         batches.push(batch);
     }
     Ok(Some(batches))
-}
-
-/// The reference tables of the source's lookups, reduced to the keys of `stored`.
-async fn looked_up(
-    context: &TaskContext,
-    tables: &[TableAt],
-    source: &RowSource,
-    stored: &RecordBatch,
-) -> Result<Vec<TableAt>, Error> {
-    // The keys of a lookup through another are not known yet.
-    if source.lookups.iter().any(|join| join.through.is_some()) {
-        return Ok(tables.to_vec());
-    }
-    let mut references = Vec::with_capacity(source.lookups.len());
-    for (number, join) in source.lookups.iter().enumerate() {
-        let mut keys = Vec::with_capacity(join.on.len());
-        for (own, key) in &join.on {
-            keys.push((key, declared(&source.table, stored, own)?));
-        }
-        let mut columns = Vec::new();
-        for column in &source.columns {
-            if column.lookup == Some(number) {
-                columns.push(&column.name);
-            }
-        }
-        let whole = table(tables, &join.table)?;
-        references.push(whole.with_keys(context, &keys, &columns).await?);
-    }
-    Ok(references)
 }
 
 /// The plan's values and `_seq`, each with its type, for the rows of `stored` that it selects.

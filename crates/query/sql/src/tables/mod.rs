@@ -29,7 +29,6 @@ mod hidden;
 mod hidden_tests;
 mod hot;
 mod key_scan;
-mod key_versions;
 mod latest;
 mod merge;
 mod newest;
