@@ -11,16 +11,26 @@ fn tagma() -> PathBuf {
     std::env::var_os("TAGMA_BIN").map_or_else(beside, PathBuf::from)
 }
 
-fn demo(folder: &Path, flags: &[&str]) -> Command {
+/// Runs xtask on that binary, with its data below `folder`.
+fn xtask(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_xtask"));
     command
-        .args(["demo", "--people", "2000", "--exit", "--program"])
+        .args(arguments)
+        .arg("--program")
         .arg(tagma())
         .arg("--data")
-        .arg(folder.join("demo"))
-        .args(flags)
+        .arg(folder.join("data"))
         .stdin(Stdio::null());
     command
+}
+
+/// The standard output of a run that must succeed.
+fn successful_output(folder: &Path, arguments: &[&str]) -> String {
+    let output = xtask(folder, arguments).output().expect("xtask runs");
+    let told = String::from_utf8_lossy(&output.stdout).into_owned();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{told}\n{errors}");
+    told
 }
 
 /// What the summary says when every check has passed.
@@ -45,13 +55,8 @@ fn final_summary<'a>(output: &'a str, page: &str) -> &'a str {
 #[test]
 fn every_figure_of_a_small_chain_is_judged() {
     let folder = tempfile::tempdir().expect("a folder");
-    let output = demo(folder.path(), &["--seed", "7"]).output();
-    let output = output.expect("xtask runs");
-    let (told, errors) = (
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr),
-    );
-    assert!(output.status.success(), "{told}\n{errors}");
+    let arguments = ["demo", "--people", "2000", "--exit", "--seed", "7"];
+    let told = successful_output(folder.path(), &arguments);
     for line in [
         "precision 1.0000, recall 1.0000 for decidable people",
         "70 tags computed for all people",
@@ -81,19 +86,7 @@ fn every_figure_of_a_small_chain_is_judged() {
 #[test]
 fn rfm_of_cdnow_equals_a_second_computation() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_xtask"));
-    command
-        .args(["demo", "--cdnow", "--exit", "--program"])
-        .arg(tagma())
-        .arg("--data")
-        .arg(folder.path().join("demo"))
-        .stdin(Stdio::null());
-    let output = command.output().expect("xtask runs");
-    let (told, errors) = (
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr),
-    );
-    assert!(output.status.success(), "{told}\n{errors}");
+    let told = successful_output(folder.path(), &["demo", "--cdnow", "--exit"]);
     for line in [
         "69659 rows, 23570 people, 0 dead letters",
         "quintile scores and RFM class match for 23570 people",
@@ -113,20 +106,8 @@ fn rfm_of_cdnow_equals_a_second_computation() {
 #[test]
 fn a_cluster_tells_the_same_figures() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_xtask"));
-    command
-        .args(["cluster", "--demo", "--people", "2000", "--exit"])
-        .arg("--program")
-        .arg(tagma())
-        .arg("--data")
-        .arg(folder.path().join("cluster"))
-        .stdin(Stdio::null());
-    let output = command.output().expect("xtask runs");
-    let (told, errors) = (
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr),
-    );
-    assert!(output.status.success(), "{told}\n{errors}");
+    let arguments = ["cluster", "--demo", "--people", "2000", "--exit"];
+    let told = successful_output(folder.path(), &arguments);
     assert!(told.contains(ALL_EQUAL), "{told}");
     let left = fs::read_dir(folder.path()).expect("the folder").count();
     assert_eq!(left, 0, "something is left behind");
@@ -135,13 +116,7 @@ fn a_cluster_tells_the_same_figures() {
 #[test]
 fn five_sources_loaded_twice_change_nothing_and_an_undone_one_leaves_no_trace() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_xtask"));
-    command
-        .args(["bench", "world", "--people", "5000", "--program"])
-        .arg(tagma())
-        .arg("--data")
-        .arg(folder.path().join("bench"))
-        .stdin(Stdio::null());
+    let mut command = xtask(folder.path(), &["bench", "world", "--people", "5000"]);
     // How it ends says how fast it was, which is no matter of a test.
     let output = command.output().expect("xtask runs");
     let (told, errors) = (
@@ -159,7 +134,7 @@ fn five_sources_loaded_twice_change_nothing_and_an_undone_one_leaves_no_trace() 
 #[test]
 fn a_demo_that_is_interrupted_leaves_nothing_behind() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut command = demo(folder.path(), &[]);
+    let mut command = xtask(folder.path(), &["demo", "--people", "2000", "--exit"]);
     let mut child = command.stdout(Stdio::piped()).spawn().expect("xtask runs");
     let mut lines = BufReader::new(child.stdout.take().expect("piped")).lines();
     let is_loading = |line: &str| line.contains("$ tagma load");

@@ -6,12 +6,12 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use super::Scale;
 use super::report::{Figure, Report, Target, median};
 use super::subject::{Cluster, Subject};
-use crate::demo::client::number;
+use crate::demo::client::{decimal, list, number};
 use crate::random::Random;
 
 /// The default number of members in a dump.
@@ -84,7 +84,7 @@ pub(crate) fn measure(
 fn time_dumps(subject: &Subject, scale: &Scale, dumps: u32, kind: &str) -> Result<[(f64, f64); 2]> {
     let cluster = subject.cluster()?;
     let documents = format!("{IDENTIFIER}table: members\n{kind}\n{MEMBERS_TABLE}");
-    apply(subject, &cluster, &documents)?;
+    cluster.client.apply(&documents)?;
     let mut random = Random::new(scale.seed);
     let mut points = Vec::from_iter((0..scale.people).map(|_| random.below(1_000)));
     let (path, mut times) = (subject.file("members.csv"), [(0.0, 0.0); 2]);
@@ -117,7 +117,7 @@ fn wait_for_maintenance(cluster: &Cluster, index: u64) -> Result<()> {
     let started = Instant::now();
     loop {
         let status = cluster.client.ask_quietly(&["cluster", "status"])?;
-        let shards = status["shards"].as_array().context("no shards")?;
+        let shards = list(&status, "shards")?;
         let flushed = shards.iter().map(|shard| shard["flushed_index"].as_u64());
         // A shard without rows in the last batch does not flush that index.
         let is_overdue = started.elapsed() >= FLUSH_TIMEOUT;
@@ -146,8 +146,7 @@ fn time_queries(cluster: &Cluster, scale: &Scale, points: &[u32]) -> Result<(f64
     ensure!(found == expected, "counted {found}, expected {expected}");
     let total = points.iter().copied().map(u64::from).sum();
     check_totals(cluster, "points", "people", (scale.people, total))?;
-    let count = counted["p50_ms"].as_f64().context("no `p50_ms`")?;
-    Ok((median(runs), count))
+    Ok((median(runs), decimal(&counted, "p50_ms")?))
 }
 
 /// Loads the same orders into empty clusters, alternating between the two scopes.
@@ -164,7 +163,7 @@ fn compare_scopes(subject: &Subject, scale: &Scale, report: &mut Report) -> Resu
                 "{IDENTIFIER}table: orders\nkind: keyed\nkey: [order_no]\nkey_scope: {scope}\n\
                  identifiers: {{crm_id: crm_id}}\ncolumns: {{order_no: text, amount: int}}\n"
             );
-            apply(subject, &cluster, &documents)?;
+            cluster.client.apply(&documents)?;
             let started = Instant::now();
             load(&cluster, &path, "orders", keys)?;
             seconds.push(started.elapsed().as_secs_f64());
@@ -211,18 +210,9 @@ pub(super) fn check_totals(
     Ok(())
 }
 
-pub(super) fn apply(subject: &Subject, cluster: &Cluster, documents: &str) -> Result<()> {
-    let path = subject.file("changes.yaml");
-    fs::write(&path, documents)?;
-    let path = path.to_str().context("the path is not valid UTF-8")?;
-    cluster.client.ask_quietly(&["apply", "-f", path]).map(drop)
-}
-
 /// Loads a file of `rows` rows, and returns the log index that has them.
 fn load(cluster: &Cluster, path: &Path, table: &str, rows: u64) -> Result<u64> {
-    let path = path.to_str().context("the path is not valid UTF-8")?;
-    let command = ["load", path, "--table", table];
-    let report = cluster.client.ask_quietly(&command)?;
+    let report = cluster.client.load(path, &["--table", table])?;
     let loaded = number(&report, &["loads", "0", "rows"])?;
     let is_new = report["loads"][0]["already_loaded"] == false;
     ensure!(loaded == rows && is_new, "expected {rows} rows: {report}");

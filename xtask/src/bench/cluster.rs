@@ -4,14 +4,14 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, anyhow, ensure};
 use serde_json::Value;
 
-use super::machine::load_average;
 use super::report::{Figure, Report, Target, median, p99};
 use super::subject::{Cluster, Subject};
+use super::wait::pause_until;
 use super::{Scale, segment};
-use crate::demo::client::{Client, number};
+use crate::demo::client::{Client, decimal, number};
 
 /// What a question may cost more than in one process.
 const ROUTING_MS: f64 = 1.0;
@@ -63,7 +63,8 @@ fn routing(in_one: &Value, in_six: &Value, scale: &Scale) -> Result<Figure> {
         (six - one).max(0.0),
         format!("ms, p50 of {}", scale.calls),
     );
-    Ok(with_load(figure)
+    Ok(figure
+        .with_load_average()
         .target(Target::AtMost(ROUTING_MS))
         .beside("p50 ms in one process", one)
         .beside("p50 ms over 3 workers", six)
@@ -111,7 +112,8 @@ fn replicated_holders_die(cluster: &mut Cluster, scale: &Scale, people: u64) -> 
     let told = workers_die(cluster, scale, (people, 2))?;
     let what = "failed queries when a worker is killed, two holders per shard";
     let figure = Figure::new(what, told.failed as f64, "in total");
-    Ok(with_load(figure)
+    Ok(figure
+        .with_load_average()
         .target(Target::AtMost(0.0))
         .beside("answers, all of them right", told.answered as f64)
         .beside("deaths", told.waits.len() as f64)
@@ -156,21 +158,13 @@ fn outage(cluster: &mut Cluster, process: &str, asked: &[&str]) -> Result<Value>
     let client: &Client = client;
     let told = thread::scope(|scope| {
         let asking = scope.spawn(|| client.ask_quietly(&command));
-        pass(BEFORE);
+        pause_until(Instant::now() + BEFORE);
         let killed = server.kill(process);
         let told = asking.join().map_err(|_| anyhow!("the client panicked"))?;
         killed.and(told)
     })?;
     server.restart(process)?;
     Ok(told)
-}
-
-/// Lets a time pass, however often this thread is woken.
-fn pass(time: Duration) {
-    let begun = Instant::now();
-    while let Some(left) = time.checked_sub(begun.elapsed()) {
-        thread::park_timeout(left);
-    }
 }
 
 /// Waits until every process does its part, and each shard is held by so many workers.
@@ -216,19 +210,9 @@ fn all<'a>(answer: &'a Value, name: &str) -> Vec<&'a Value> {
 fn waiting(what: &str, waits: Vec<f64>) -> Figure {
     let unit = format!("ms, p99 of {}", waits.len());
     let middle = median(waits.clone());
-    with_load(Figure::new(what, p99(waits), unit)).beside("median ms", middle)
-}
-
-fn with_load(figure: Figure) -> Figure {
-    match load_average() {
-        Some(load) => figure.beside("load average", load),
-        None => figure,
-    }
-}
-
-fn decimal(answer: &Value, field: &str) -> Result<f64> {
-    let value = answer[field].as_f64();
-    value.with_context(|| format!("no `{field}` in the response {answer}"))
+    Figure::new(what, p99(waits), unit)
+        .with_load_average()
+        .beside("median ms", middle)
 }
 
 #[cfg(test)]

@@ -95,11 +95,10 @@ pub(super) fn write(path: &Path, people: u64, seed: u64) -> Result<()> {
     Ok(())
 }
 
-/// Writes the definitions of the tags.
-pub(super) fn write_tags(path: &Path) -> Result<()> {
+/// The definitions of the tags.
+pub(super) fn tag_documents() -> String {
     let documents = TAGS.map(|(name, kind)| {
         format!("tag: {name}\nkind: {kind}\nsql: SELECT oneid, {name} AS value FROM customers\n")
     });
-    std::fs::write(path, documents.join("---\n"))?;
-    Ok(())
+    documents.join("---\n")
 }

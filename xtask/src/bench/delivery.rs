@@ -11,12 +11,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 
-use super::machine::resident_bytes;
 use super::report::{Figure, Report, Target};
 use super::subject::{Cluster, Subject};
 use super::webhook::Webhook;
 use super::{Scale, customers};
-use crate::demo::client::{Client, number};
+use crate::demo::client::{Client, number, utf8};
 use crate::random::Random;
 
 /// The default size of the audience.
@@ -79,14 +78,12 @@ pub(crate) fn measure(
     }
     // Memory that the allocator has kept from the load would hide what the send needs.
     let cluster = subject.restart(cluster)?;
-    let process = cluster.server_process();
-    let resident = || resident_bytes(process).context("cannot read the server's memory use");
-    let before = resident()?;
+    let before = cluster.resident_bytes()?;
     let (peak, figure) = thread::scope(|scope| {
         let sending = scope.spawn(|| send(&cluster.client, scale.people));
         let mut peak = before;
         while !sending.is_finished() {
-            peak = peak.max(resident()?);
+            peak = peak.max(cluster.resident_bytes()?);
             thread::park_timeout(SAMPLE_INTERVAL);
         }
         let figure = sending.join().map_err(|_| anyhow!("the send panicked"))??;
@@ -107,18 +104,17 @@ pub(crate) fn measure(
 pub(crate) fn measure_refusals(subject: &Subject, report: &mut Report) -> Result<()> {
     println!("\n==> {REFUSALS} refusals");
     let cluster = subject.cluster_with(&[])?;
-    fs::write(subject.file("few.csv"), "crm_id,mobile\nC1,19900000000\n")?;
-    let load = [&["load", "few.csv"], customers::LOAD].concat();
-    cluster.client.ask_quietly(&load)?;
-    fs::write(subject.file("sms.yaml"), SMS_CHANNEL)?;
-    cluster.client.ask_quietly(&["apply", "-f", "sms.yaml"])?;
+    let few = subject.file("few.csv");
+    fs::write(&few, "crm_id,mobile\nC1,19900000000\n")?;
+    cluster.client.load(&few, customers::LOAD)?;
+    cluster.client.apply(SMS_CHANNEL)?;
     let resident = |cluster: &Cluster, expected: &str| {
         let shown = ["consent", "show", "sms", "19900000000"];
         let shown = cluster.client.ask_quietly(&shown)?;
         ensure!(shown["status"] == expected, "wrong consent: {shown}");
         // The allocator returns the memory of decoded objects after a delay.
         thread::park_timeout(Duration::from_secs(15));
-        resident_bytes(cluster.server_process()).context("cannot read the server's memory use")
+        cluster.resident_bytes()
     };
     // The first opt-out starts background work, whose code counts as resident memory.
     let first = ["consent", "set", "sms", "opted_out", "19800000000"];
@@ -154,19 +150,17 @@ pub(super) fn prepare(
     let secrets = subject.file("secrets");
     fs::create_dir_all(&secrets)?;
     fs::write(secrets.join("hook"), SECRET)?;
-    let secrets = secrets.to_str().context("the path is not valid UTF-8")?;
+    let secrets = utf8(&secrets)?;
     let host = webhook.address.to_string();
     let flags = ["--channel-hosts", &host, "--channel-secret-dirs", secrets];
     let cluster = subject.cluster_with(&flags)?;
     let file = subject.file("customers.csv");
     customers::write(&file, scale.people, scale.seed)?;
-    let load = [&["load", "customers.csv"], customers::LOAD].concat();
-    cluster.client.ask_quietly(&load)?;
+    cluster.client.load(&file, customers::LOAD)?;
     fs::remove_file(file)?;
     let settings = format!("settings: {{url: 'http://{host}/', secret: 'file:{secrets}/hook'}}");
     let documents = format!("{documents}{CHANNEL}{settings}");
-    fs::write(subject.file("send.yaml"), documents)?;
-    cluster.client.ask_quietly(&["apply", "-f", "send.yaml"])?;
+    cluster.client.apply(&documents)?;
     Ok(cluster)
 }
 
@@ -179,7 +173,7 @@ fn send(client: &Client, people: u64) -> Result<Figure> {
     let accepted = number(&done, &["counts", "accepted"])?;
     ensure!(accepted == people, "not everyone was accepted: {done}");
     let recorded = "EXISTS (SELECT 1 FROM delivery_outcomes WHERE event = 'accepted')";
-    while number(&client.ask_quietly(&["count", recorded])?, &["count"])? < people {
+    while client.count(recorded)? < people {
         ensure!(started.elapsed() < TIMEOUT, "outcome rows are missing");
         thread::park_timeout(Duration::from_secs(1));
     }

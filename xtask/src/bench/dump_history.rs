@@ -5,13 +5,13 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
 use super::Scale;
-use super::changes::{apply, check_totals};
+use super::changes::check_totals;
 use super::report::{Figure, Report, Target, median};
 use super::sql_limits::metric;
-use super::subject::{Cluster, Subject};
+use super::subject::Subject;
 use crate::random::Random;
 
 /// Each day's rows are flushed before the next day, and replaced runs are deleted promptly.
@@ -50,12 +50,13 @@ pub(super) fn measure(
     let daily = members.div_ceil(100);
     println!("\n==> changes: {days} days of {members} members and {daily} new orders");
     let cluster = subject.cluster_with(&Vec::from_iter(FLAGS.split_whitespace()))?;
-    apply(subject, &cluster, TABLES)?;
+    cluster.client.apply(TABLES)?;
     let mut random = Random::new(scale.seed);
     let mut dump = Vec::from_iter((0..members).map(|number| (member(number, &mut random), 0_u64)));
     let mut orders: Vec<(String, u64)> = Vec::new();
     let mut seconds = Vec::new();
     let mut first_bytes = 0.0;
+    let path = subject.file("day.csv");
     for day in 0..days {
         for _ in 0..daily {
             let buyer = random.next() % members;
@@ -65,20 +66,12 @@ pub(super) fn measure(
         }
         let export = &orders[orders.len().saturating_sub((EXPORT_DAYS * daily) as usize)..];
         let started = Instant::now();
-        load(
-            subject,
-            &cluster,
-            "crm_id,nickname,card,city,joined,points",
-            &dump,
-            &["members", "--replace"],
-        )?;
-        load(
-            subject,
-            &cluster,
-            "crm_id,order_no,amount",
-            export,
-            &["orders"],
-        )?;
+        write(&path, "crm_id,nickname,card,city,joined,points", &dump)?;
+        cluster
+            .client
+            .load(&path, &["--table", "members", "--replace"])?;
+        write(&path, "crm_id,order_no,amount", export)?;
+        cluster.client.load(&path, &["--table", "orders"])?;
         seconds.push(started.elapsed().as_secs_f64());
         thread::park_timeout(NIGHT);
         if day == 0 {
@@ -133,20 +126,10 @@ fn member(number: u64, random: &mut Random) -> String {
     )
 }
 
-/// `target` is the table, followed by further flags.
-fn load(
-    subject: &Subject,
-    cluster: &Cluster,
-    header: &str,
-    rows: &[(String, u64)],
-    target: &[&str],
-) -> Result<()> {
-    let path = subject.file("day.csv");
+fn write(path: &Path, header: &str, rows: &[(String, u64)]) -> Result<()> {
     let lines = Vec::from_iter(rows.iter().map(|(fields, last)| format!("{fields},{last}")));
-    fs::write(&path, format!("{header}\n{}\n", lines.join("\n")))?;
-    let path = path.to_str().context("the path is not valid UTF-8")?;
-    let command = [&["load", path, "--table"][..], target].concat();
-    cluster.client.ask_quietly(&command).map(drop)
+    fs::write(path, format!("{header}\n{}\n", lines.join("\n")))?;
+    Ok(())
 }
 
 /// The size of the runs of `table` under `directory`.

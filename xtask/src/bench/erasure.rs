@@ -3,14 +3,14 @@
 use std::fmt::Write as _;
 use std::time::Instant;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, anyhow, ensure};
 
 use super::Scale;
 use super::customers::Customer;
 use super::report::{Figure, Report, Target};
 use super::segment::{bools, count_bools, is_in_bools, prepare};
 use super::subject::{Cluster, Subject};
-use crate::demo::client::number;
+use crate::demo::client::{decimal, number, utf8};
 
 /// The default number of people.
 pub(crate) const PEOPLE: u64 = 20_000_000;
@@ -35,7 +35,7 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     }
     let file = subject.file("erased.csv");
     std::fs::write(&file, list)?;
-    let file = file.to_str().context("the path is not valid UTF-8")?;
+    let file = utf8(&file)?;
     let customers = erased.iter().map(|one| Customer::new(scale.seed, *one));
     let lost = customers.filter(is_in_bools).count() as u64;
     let left = scale.people - erased.len() as u64;
@@ -95,9 +95,8 @@ fn purge_while_counting(cluster: &Cluster, scale: &Scale, count: u64) -> Result<
             let answer = client.ask_quietly(&["bench", "count", "--calls", &calls, bools()])?;
             let found = number(&answer, &["count"])?;
             ensure!(found == count, "counted {found} people, expected {count}");
-            let figure = |name: &str| answer[name].as_f64().context("a latency is missing");
-            p99_ms = p99_ms.max(figure("p99_ms")?);
-            max_ms = max_ms.max(figure("max_ms")?);
+            p99_ms = p99_ms.max(decimal(&answer, "p99_ms")?);
+            max_ms = max_ms.max(decimal(&answer, "max_ms")?);
             if purge.is_finished() {
                 let seconds = purge.join().map_err(|_| anyhow!("the purge panicked"))??;
                 return Ok((seconds, p99_ms, max_ms));

@@ -171,7 +171,7 @@ fn webhook_rate(subject: &Subject, scale: &Scale) -> Result<Figure> {
 fn send_to_webhook(subject: &Subject, bodies: &[String], headers: &[String]) -> Result<f64> {
     let address = free_address()?.to_string();
     let cluster = subject.cluster_with(&["--http", &address])?;
-    apply(subject, &cluster, WEBHOOK)?;
+    cluster.client.apply(WEBHOOK)?;
     let secret = subject.file("webhook-secret");
     fs::write(&secret, WEBHOOK_SECRET)?;
     let setting = format!("secret=@{}", secret.display());
@@ -230,24 +230,13 @@ fn message(id: u64, person: u64, event: &str) -> String {
     message.to_string()
 }
 
-fn apply(subject: &Subject, cluster: &Cluster, documents: &str) -> Result<()> {
-    let path = subject.file("events.yaml");
-    fs::write(&path, documents)?;
-    cluster
-        .client
-        .ask_quietly(&["apply", "-f", &path.to_string_lossy()])?;
-    Ok(())
-}
-
 /// The seconds that loading the file takes.
 fn load_file(subject: &Subject, events: u64) -> Result<f64> {
     let cluster = subject.cluster()?;
-    apply(subject, &cluster, FILE_TABLE)?;
-    let path = subject.file("events.ndjson").display().to_string();
+    cluster.client.apply(FILE_TABLE)?;
+    let path = subject.file("events.ndjson");
     let started = Instant::now();
-    let loaded = cluster
-        .client
-        .ask_quietly(&["load", &path, "--table", "bench_events"])?;
+    let loaded = cluster.client.load(&path, &["--table", "bench_events"])?;
     let seconds = started.elapsed().as_secs_f64();
     ensure!(
         number(&loaded, &["loads", "0", "rows"])? == events,
@@ -341,13 +330,8 @@ fn post(address: &str, target: &str, headers: &str, body: &str) -> Result<u64> {
 
 /// The time from sending an event to the first count of a live tag that includes it.
 fn live_delay(subject: &Subject, pass: &Pass) -> Result<Figure> {
-    apply(subject, &pass.cluster, LIVE_TAG)?;
-    let count = || {
-        number(
-            &pass.cluster.client.ask_quietly(&["count", "pings = 1"])?,
-            &["count"],
-        )
-    };
+    pass.cluster.client.apply(LIVE_TAG)?;
+    let count = || pass.cluster.client.count("pings = 1");
     let mut delays = Vec::new();
     for person in 0..=TIMED_EVENTS {
         let started = Instant::now();

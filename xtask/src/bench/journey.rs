@@ -6,11 +6,10 @@ use std::io::{BufWriter, Write};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use super::Scale;
 use super::delivery::{EXTRA_MIB, MIB, TIMEOUT, message_delay, prepare};
-use super::machine::resident_bytes;
 use super::report::{Figure, Report, Target};
 use super::subject::{Cluster, Subject};
 use super::webhook::Webhook;
@@ -82,8 +81,7 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
 }
 
 fn resident_mib(cluster: &Cluster) -> Result<f64> {
-    let bytes = resident_bytes(cluster.server_process());
-    Ok(bytes.context("cannot read the server's memory use")? as f64 / MIB)
+    Ok(cluster.resident_bytes()? as f64 / MIB)
 }
 
 /// The lowest memory of an idle server. Just after a start, it still includes what recovery has
@@ -111,8 +109,7 @@ fn book(subject: &Subject, cluster: &Cluster, people: u64) -> Result<()> {
         writeln!(file, "C{n:09},{AT},{n},Store {}", n % 300)?;
     }
     file.flush()?;
-    let load = ["load", "bookings.csv", "--table", "bookings"];
-    cluster.client.ask_quietly(&load)?;
+    cluster.client.load(&path, &["--table", "bookings"])?;
     Ok(fs::remove_file(path)?)
 }
 
@@ -124,9 +121,7 @@ fn until_all_wait(cluster: &Cluster, people: u64) -> Result<f64> {
     loop {
         peak = resident_mib(cluster)?.max(peak);
         let campaign = client.ask_quietly(&["campaign", "show", "journey"])?;
-        if number(&campaign, &["active"])? == people
-            && number(&client.ask_quietly(&["count", recorded])?, &["count"])? == people
-        {
+        if number(&campaign, &["active"])? == people && client.count(recorded)? == people {
             return Ok(peak);
         }
         let is_running = campaign["state"] == "running" && started.elapsed() < TIMEOUT;

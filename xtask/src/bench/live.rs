@@ -17,11 +17,12 @@ use anyhow::{Result, anyhow, ensure};
 
 use self::api::Api;
 use self::shop::{PROBES, Shop, user_id};
-use self::stream::{EVENTS_PER_SECOND, pause_until};
+use self::stream::EVENTS_PER_SECOND;
 use super::Scale;
 use super::machine::peak_bytes;
 use super::report::{Figure, Report, Target, median, p99};
-use super::subject::{Cluster, Subject};
+use super::subject::Subject;
+use super::wait::{pause_until, until_live};
 use crate::demo::server::free_address;
 
 /// The full size, at which the targets apply.
@@ -38,6 +39,7 @@ const SLOWDOWN_MAX: f64 = 2.0;
 /// At full size, all probes together take long enough to include flushes and folded chunks.
 const PROBE_INTERVAL: Duration = Duration::from_millis(400);
 const POLL_PAUSE: Duration = Duration::from_millis(5);
+const LIVE_POLL_PAUSE: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(3_600);
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -67,8 +69,12 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     let cluster = subject.cluster_with(&["--http", &address.to_string(), "--memory", MEMORY])?;
     shop.load(subject, &cluster)?;
     let (tags, documents) = tags::definitions();
-    shop::apply(subject, &cluster, &documents)?;
-    wait_until_live(&cluster, &tags)?;
+    cluster.client.apply(&documents)?;
+    let started = Instant::now();
+    for tag in &tags {
+        until_live(&cluster.client, tag, started + TIMEOUT, LIVE_POLL_PAUSE)?;
+    }
+    println!("first run: {:.0} s", started.elapsed().as_secs_f64());
 
     let calls = scale.calls.min(COUNT_CALLS);
     let quiet = time_counts(address, &tags, calls)?;
@@ -96,22 +102,6 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
         report.add(figure);
     }
     cluster.stop()
-}
-
-fn wait_until_live(cluster: &Cluster, tags: &[String]) -> Result<()> {
-    let started = Instant::now();
-    for tag in tags {
-        loop {
-            let shown = cluster.client.ask_quietly(&["tag", "show", tag])?;
-            if shown["tag"]["live_index"].is_u64() {
-                break;
-            }
-            ensure!(started.elapsed() < TIMEOUT, "{tag} is not live: {shown}");
-            thread::park_timeout(Duration::from_secs(1));
-        }
-    }
-    println!("first run: {:.0} s", started.elapsed().as_secs_f64());
-    Ok(())
 }
 
 /// The milliseconds of each call of each count. Between them, lookups keep all tags in use.

@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use super::machine::load_average;
 use super::report::{Figure, Report, Target, median};
@@ -59,9 +59,7 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     let source = Source {
         what: "load orders, 12 columns, Parquet",
         path: &path,
-        flags: orders::LOAD,
-        rows: scale.rows,
-        people,
+        ..source
     };
     source.measure(subject, scale.runs, report)?;
     std::fs::remove_file(&path)?;
@@ -134,12 +132,9 @@ impl Source<'_> {
 
     /// Seconds from the start of the command to its end: rows are served then.
     fn load(&self, cluster: &Cluster) -> Result<f64> {
-        let path = self.path.to_str().context("the path is not valid UTF-8")?;
-        let arguments: Vec<&str> = ["load", path].iter().chain(self.flags).copied().collect();
         let started = Instant::now();
-        let answer = cluster.client.ask_quietly(&arguments)?;
+        let answer = cluster.client.load(self.path, self.flags)?;
         let seconds = started.elapsed().as_secs_f64();
-        let counted = cluster.client.ask_quietly(&["count", "TRUE"])?;
         for (what, found, expected) in [
             ("rows", number(&answer, &["loads", "0", "rows"])?, self.rows),
             (
@@ -147,7 +142,7 @@ impl Source<'_> {
                 number(&answer, &["loads", "0", "rejected"])?,
                 0,
             ),
-            ("people", number(&counted, &["count"])?, self.people),
+            ("people", cluster.client.count("TRUE")?, self.people),
         ] {
             ensure!(
                 found == expected,

@@ -63,8 +63,6 @@ pub(crate) fn measure(
     println!("\n==> lookup: point reads among {} people", scale.people);
     let file = subject.file(people::FILE);
     people::write(&file, scale.people, scale.seed)?;
-    fs::write(subject.file("lookup.yaml"), people::documents())?;
-    fs::write(subject.file("lookup-slot.yaml"), offers::document())?;
     let mut comparison = Comparison {
         postgres: Postgres::start(workspace, &file)?,
         open: Tagma::start(subject, false)?,
@@ -154,24 +152,23 @@ impl Tagma {
         let token_file = subject.file("lookup-admin.token");
         let listen = format!("--http={http}");
         let admin = format!("--admin-token-file={}", token_file.display());
-        let (name, flags, credentials) = if has_auth {
+        let (name, flags) = if has_auth {
             fs::write(&token_file, driver::secret())?;
-            let credentials = vec!["--token-file=lookup-admin.token"];
-            ("lookup-auth", vec![&*listen, "--auth", &admin], credentials)
+            ("lookup-auth", vec![&*listen, "--auth", &admin])
         } else {
-            ("lookup-open", vec![&*listen], Vec::new())
+            ("lookup-open", vec![&*listen])
         };
         let mut server = Server::start_with(subject.program(), &subject.file(name), &flags)?;
-        let client = Client::new(subject.program(), server.endpoint(), subject.folder());
-        let run = |command: &[&str]| client.ask_quietly(&[command, &credentials].concat());
-        server.wait_until(|_| run(&["count", "TRUE", "--request-timeout", "2s"]).is_ok())?;
-        run(&["apply", "-f", "lookup.yaml"])?;
-        run(&["load", people::FILE, "--table", people::TABLE])?;
-        run(&["tag", "run"])?;
-        run(&["apply", "-f", "lookup-slot.yaml"])?;
+        let mut client = Client::new(subject.program(), server.endpoint(), subject.folder());
+        if has_auth {
+            client = client.with_flags(&["--token-file=lookup-admin.token"]);
+        }
+        server.wait_until(|_| client.is_ready())?;
+        people::load(&client)?;
+        client.apply(&offers::document())?;
         let mut token = None;
         if has_auth {
-            let created = run(&["token", "create", "bench", "--role", "service"])?;
+            let created = client.ask_quietly(&["token", "create", "bench", "--role", "service"])?;
             let secret = created["secret"].as_str();
             token = Some(secret.context("no token was returned")?.to_owned());
         }

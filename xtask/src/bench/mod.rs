@@ -26,6 +26,7 @@ pub(crate) mod security;
 pub(crate) mod segment;
 pub(crate) mod sql_limits;
 mod subject;
+mod wait;
 mod webhook;
 pub(crate) mod world;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::machine::Machine;
+use super::machine::{Machine, load_average};
 
 /// Printed labels of secondary figures whose JSON keys are not self-explanatory. The keys are part
 /// of the file format and do not change.
@@ -98,9 +98,9 @@ impl Figure {
         }
     }
 
-    /// With a target.
-    pub(crate) fn target(mut self, target: Target) -> Self {
-        self.target = Some(target);
+    /// Sets the target, if there is one.
+    pub(crate) fn target(mut self, target: impl Into<Option<Target>>) -> Self {
+        self.target = target.into();
         self
     }
 
@@ -108,6 +108,14 @@ impl Figure {
     pub(crate) fn beside(mut self, name: &str, value: f64) -> Self {
         self.beside.insert(name.to_owned(), value);
         self
+    }
+
+    /// Adds the machine's load average as a secondary figure, where the system reports it.
+    pub(crate) fn with_load_average(self) -> Self {
+        match load_average() {
+            Some(load) => self.beside("load average", load),
+            None => self,
+        }
     }
 
     fn is_missed(&self) -> bool {

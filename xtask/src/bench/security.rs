@@ -8,12 +8,11 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 
 use super::report::{Figure, Report, Target};
 use super::subject::Subject;
 use super::{Scale, customers, segment};
-use crate::demo::client::{Client, number};
+use crate::demo::client::{Client, decimal, number};
 use crate::demo::server::Server;
 
 /// What TLS and a token may add to the median, in milliseconds.
@@ -29,24 +28,23 @@ const OPENSSL: [&str; 3] = [
     "x509 -req -in tls.csr -CA ca.crt -CAkey ca.key -set_serial 1 -extfile tls.ext -out tls.crt",
 ];
 
-/// A server, and the flags with which its client connects.
+/// A server and its client.
 struct Side {
     server: Server,
     client: Client,
-    flags: Vec<&'static str>,
 }
 
 /// Starts both servers and compares their median latencies.
 pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
     let people = scale.people.min(PEOPLE_MAX);
     println!("\n==> security: counts over {people} people, with and without TLS and a token");
-    customers::write(&subject.file("customers.csv"), people, scale.seed)?;
-    customers::write_tags(&subject.file("tags.yaml"))?;
+    let file = subject.file("customers.csv");
+    customers::write(&file, people, scale.seed)?;
     let mut sides = [Side::open(subject)?, Side::secure(subject)?];
-    for side in &sides {
-        side.ask(&[&["load", "customers.csv"], customers::LOAD].concat())?;
-        side.ask(&["apply", "-f", "tags.yaml"])?;
-        side.ask(&["tag", "run"])?;
+    for Side { client, .. } in &sides {
+        client.load(&file, customers::LOAD)?;
+        client.apply(&customers::tag_documents())?;
+        client.ask_quietly(&["tag", "run"])?;
     }
     let expected = segment::count_bools(people, scale.seed);
     let mut medians = [Vec::new(), Vec::new()];
@@ -70,7 +68,7 @@ impl Side {
     fn open(subject: &Subject) -> Result<Self> {
         let server = Server::start(subject.program(), &subject.file("open"))?;
         let client = Client::new(subject.program(), server.endpoint(), subject.folder());
-        Self::when_ready(server, client, Vec::new())
+        Self::when_ready(server, client)
     }
 
     fn secure(subject: &Subject) -> Result<Self> {
@@ -85,42 +83,36 @@ impl Side {
         let server = Server::start_with(subject.program(), &subject.file("secure"), &flags)?;
         let endpoint = server.endpoint().replace("http://", "https://");
         let client = Client::new(subject.program(), &endpoint, subject.folder());
-        let flags = vec!["--ca-cert=ca.crt", "--token-file=admin.token"];
-        let mut side = Self::when_ready(server, client, flags)?;
+        let client = client.with_flags(&["--ca-cert=ca.crt", "--token-file=admin.token"]);
+        let mut side = Self::when_ready(server, client)?;
         // A stored token, as applications use, takes another path than the admin's secret.
-        let created = side.ask(&["token", "create", "bench", "--role", "engineer"])?;
+        let create = ["token", "create", "bench", "--role", "engineer"];
+        let created = side.client.ask_quietly(&create)?;
         let token = created["secret"]
             .as_str()
             .context("no token was returned")?;
         fs::write(subject.file("api.token"), token)?;
-        side.flags = vec!["--ca-cert=ca.crt", "--token-file=api.token"];
+        let flags = &["--ca-cert=ca.crt", "--token-file=api.token"];
+        side.client = side.client.with_flags(flags);
         Ok(side)
     }
 
-    fn when_ready(mut server: Server, client: Client, flags: Vec<&'static str>) -> Result<Self> {
-        let count = [&["count", "TRUE", "--request-timeout", "2s"], &flags[..]].concat();
-        server.wait_until(|_| client.ask_quietly(&count).is_ok())?;
-        Ok(Self {
-            server,
-            client,
-            flags,
-        })
-    }
-
-    fn ask(&self, command: &[&str]) -> Result<Value> {
-        self.client.ask_quietly(&[command, &self.flags].concat())
+    fn when_ready(mut server: Server, client: Client) -> Result<Self> {
+        server.wait_until(|_| client.is_ready())?;
+        Ok(Self { server, client })
     }
 
     /// The median latency of one run, whose count must be `expected`.
     fn median_ms(&self, calls: u32, expected: u64) -> Result<f64> {
         let calls = calls.to_string();
-        let result = self.ask(&["bench", "count", segment::bools(), "--calls", &calls])?;
+        let command = ["bench", "count", segment::bools(), "--calls", &calls];
+        let result = self.client.ask_quietly(&command)?;
         let count = number(&result, &["count"])?;
         ensure!(
             count == expected,
             "found {count} people, expected {expected}"
         );
-        result["p50_ms"].as_f64().context("no median was returned")
+        decimal(&result, "p50_ms")
     }
 }
 

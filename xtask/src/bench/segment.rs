@@ -7,15 +7,14 @@
 
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use serde_json::Value;
 
 use super::Scale;
 use super::customers::{self, Customer};
-use super::machine::load_average;
 use super::report::{Figure, Report, Target};
 use super::subject::{Cluster, Subject};
-use crate::demo::client::number;
+use crate::demo::client::{decimal, number};
 
 /// Limit of A AND B AND NOT C at two million people.
 const BOOLS_MS: f64 = 2.0;
@@ -83,17 +82,10 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
 
 /// Loads the people and computes their tags: rows a second of the first, seconds of the second.
 pub(super) fn prepare(subject: &Subject, cluster: &Cluster, scale: &Scale) -> Result<(f64, f64)> {
-    let (people, tags) = (subject.file("customers.csv"), subject.file("tags.yaml"));
+    let people = subject.file("customers.csv");
     customers::write(&people, scale.people, scale.seed)?;
-    customers::write_tags(&tags)?;
-    let path = people.to_str().context("the path is not valid UTF-8")?;
-    let load: Vec<&str> = ["load", path]
-        .iter()
-        .chain(customers::LOAD)
-        .copied()
-        .collect();
     let started = Instant::now();
-    let answer = cluster.client.ask_quietly(&load)?;
+    let answer = cluster.client.load(&people, customers::LOAD)?;
     let rate = scale.people as f64 / started.elapsed().as_secs_f64();
     let created = number(&answer, &["loads", "0", "created"])?;
     ensure!(
@@ -102,8 +94,7 @@ pub(super) fn prepare(subject: &Subject, cluster: &Cluster, scale: &Scale) -> Re
         scale.people
     );
     std::fs::remove_file(&people)?;
-    let tags = tags.to_str().context("the path is not valid UTF-8")?;
-    cluster.client.ask_quietly(&["apply", "-f", tags])?;
+    cluster.client.apply(&customers::tag_documents())?;
     let started = Instant::now();
     cluster.client.ask_quietly(&["tag", "run"])?;
     Ok((rate, started.elapsed().as_secs_f64()))
@@ -154,12 +145,9 @@ impl Question {
             .beside("people", number(&answer, &["count"])? as f64)
             .beside(
                 "p50 ms inside the server",
-                milliseconds(&answer, "server_p50_ms")?,
+                decimal(&answer, "server_p50_ms")?,
             );
-        report.add(match self.target {
-            Some(target) => figure.target(target),
-            None => figure,
-        });
+        report.add(figure.target(self.target));
         Ok(())
     }
 }
@@ -189,19 +177,11 @@ fn contains(cluster: &Cluster, scale: &Scale, report: &mut Report) -> Result<()>
 }
 
 fn latency(what: &str, answer: &Value, calls: u32) -> Result<Figure> {
-    let p50 = milliseconds(answer, "p50_ms")?;
-    let mut figure = Figure::new(what, p50, format!("ms, p50 of {calls}"))
-        .beside("p99 ms", milliseconds(answer, "p99_ms")?)
-        .beside("max ms", milliseconds(answer, "max_ms")?);
-    if let Some(load) = load_average() {
-        figure = figure.beside("load average", load);
-    }
-    Ok(figure)
-}
-
-fn milliseconds(answer: &Value, field: &str) -> Result<f64> {
-    let value = answer[field].as_f64();
-    value.with_context(|| format!("no `{field}` in the response {answer}"))
+    let p50 = decimal(answer, "p50_ms")?;
+    let figure = Figure::new(what, p50, format!("ms, p50 of {calls}"))
+        .beside("p99 ms", decimal(answer, "p99_ms")?)
+        .beside("max ms", decimal(answer, "max_ms")?);
+    Ok(figure.with_load_average())
 }
 
 #[cfg(test)]

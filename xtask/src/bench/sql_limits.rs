@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::machine::resident_bytes;
 use super::report::{Figure, Report, Target};
 use super::subject::{Cluster, Subject};
 use super::{Scale, purchases};
@@ -81,19 +80,9 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     let cluster = subject.cluster()?;
     let path = subject.file("purchases.txt");
     purchases::write(&path, ROWS, scale.seed)?;
-    let file = path.to_str().context("the path is not valid UTF-8")?;
-    let load: Vec<&str> = ["load", file]
-        .iter()
-        .chain(purchases::LOAD)
-        .copied()
-        .collect();
-    cluster.client.ask_quietly(&load)?;
+    cluster.client.load(&path, purchases::LOAD)?;
     std::fs::remove_file(&path)?;
-    let resident = || {
-        resident_bytes(cluster.server_process())
-            .context("cannot read the server's resident memory from /proc")
-    };
-    let before = resident()?;
+    let before = cluster.resident_bytes()?;
     for query in QUERIES {
         let (told, ended) = lateness(&cluster, query.sql).context(query.what)?;
         let figure = Figure::new(
@@ -102,16 +91,14 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
             "s",
         );
         let figure = figure.beside("told late, s", told);
-        report.add(match query.is_judged {
-            true => figure.target(Target::AtMost(LATE_SECONDS)),
-            false => figure,
-        });
+        let target = query.is_judged.then_some(Target::AtMost(LATE_SECONDS));
+        report.add(figure.target(target));
     }
     let megabytes = |bytes: u64| bytes as f64 / 1e6;
     report.add(
         Figure::new(
             "resident memory after all queries",
-            megabytes(resident()?),
+            megabytes(cluster.resident_bytes()?),
             "MB",
         )
         .beside("before, MB", megabytes(before)),

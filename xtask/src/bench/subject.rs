@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use super::machine::resident_bytes;
 use crate::demo::client::Client;
 use crate::demo::cluster;
 use crate::demo::interrupt::Interrupt;
@@ -99,13 +100,8 @@ impl Subject {
     }
 
     fn once_it_answers(&self, mut server: Server, folder: PathBuf) -> Result<Cluster> {
-        server.wait_until(|endpoint| {
-            let client = Client::new(&self.program, endpoint, &self.folder);
-            client
-                .ask_quietly(&["count", "TRUE", "--request-timeout", "2s"])
-                .is_ok()
-        })?;
         let client = Client::new(&self.program, server.endpoint(), &self.folder);
+        server.wait_until(|_| client.is_ready())?;
         let client = client.until(&self.interrupt);
         Ok(Cluster {
             server,
@@ -119,6 +115,11 @@ impl Cluster {
     /// Number of the server's process.
     pub(crate) fn server_process(&self) -> u32 {
         self.server.process()
+    }
+
+    /// The bytes that the server's process has resident.
+    pub(crate) fn resident_bytes(&self) -> Result<u64> {
+        resident_bytes(self.server_process()).context("cannot read the server's memory use")
     }
 
     /// Where its metrics are answered.

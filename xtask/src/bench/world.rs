@@ -8,18 +8,18 @@ pub(crate) mod undo;
 use std::fs;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use serde_json::Value;
 
 use self::again::{load_twice, served_index, undo_last};
 use self::sources::{SOURCES, WORLD, generate, load_source};
 use super::Scale;
 use super::load::ROWS_PER_SECOND;
-use super::machine::{self, ProcessorTime, load_average};
+use super::machine::{self, ProcessorTime};
 use super::report::{Figure, Report, Target};
 use super::subject::{Cluster, Subject};
 use crate::cargo::Workspace;
-use crate::demo::client::number;
+use crate::demo::client::{number, utf8};
 
 /// Definitions of the identifiers and tables of the sources.
 const DEFINITIONS: &str = "docs/examples/clinic";
@@ -67,9 +67,7 @@ fn with_files<T>(
 fn defined_cluster(workspace: &Workspace, subject: &Subject) -> Result<Cluster> {
     let cluster = subject.cluster()?;
     let definitions = workspace.root().join(DEFINITIONS);
-    let definitions = definitions
-        .to_str()
-        .context("the path is not valid UTF-8")?;
+    let definitions = utf8(&definitions)?;
     cluster.client.ask_quietly(&["apply", "-f", definitions])?;
     Ok(cluster)
 }
@@ -184,8 +182,5 @@ fn figure(sum: &Sum, spent: Option<Spent>, peak_bytes: Option<u64>) -> Figure {
     if let Some(bytes) = peak_bytes {
         figure = figure.beside("server's peak memory, MiB", (bytes >> 20) as f64);
     }
-    match load_average() {
-        Some(load) => figure.beside("load average", load),
-        None => figure,
-    }
+    figure.with_load_average()
 }

@@ -225,32 +225,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let workspace = Workspace::locate()?;
     let mut report = Report::new();
     let has = |what| arguments.what.has(what);
-    let with_cluster = [
-        What::Load,
-        What::World,
-        What::Undo,
-        What::Journey,
-        What::Segment,
-        What::Live,
-        What::LiveLoad,
-        What::Events,
-        What::SqlLimits,
-        What::Cluster,
-        What::Archive,
-        What::Security,
-        What::Lookup,
-        What::Postgres,
-        What::Delivery,
-        What::Journey,
-        What::Console,
-        What::Changes,
-        What::Erasure,
-    ];
     arguments.check()?;
     if arguments.what.is_script() {
         compare(&workspace, arguments, &mut report)?;
     }
-    if with_cluster.into_iter().any(has) {
+    if !arguments.what.is_script() && arguments.what != What::Identity {
         let folder = arguments.folder(&workspace, "target/bench");
         let subject = Subject::new(arguments.program(&workspace)?, &folder)?;
         let measured = if has(What::Postgres) {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::client::{Client, number};
+use super::client::{Client, decimal, list, number, utf8};
 use super::independent::{self, Cdnow, Customer};
 use super::interrupt::Interrupt;
 use super::next_steps;
@@ -163,7 +163,7 @@ fn load(client: &Client, file: &str, truth: &Cdnow) -> Result<Duration> {
 
 fn load_again(client: &Client, file: &str) -> Result<()> {
     println!("\n==> load the same file again");
-    let before = number(&client.ask_quietly(&["count", "TRUE"])?, &["count"])?;
+    let before = client.count("TRUE")?;
     let answer = client.ask(&load_command(file))?;
     let load = &answer["loads"][0];
     let index = number(load, &["index"])?;
@@ -172,7 +172,7 @@ fn load_again(client: &Client, file: &str) -> Result<()> {
         "the same file was loaded twice: {answer}"
     );
     println!("  nothing changed: the file was already loaded at index {index}");
-    let after = number(&client.ask_quietly(&["count", "TRUE"])?, &["count"])?;
+    let after = client.count("TRUE")?;
     check("people", after, before)
 }
 
@@ -198,8 +198,7 @@ fn compute_tags(client: &Client, truth: &Cdnow) -> Result<TagRun> {
     let started = Instant::now();
     let answer = client.ask(&["tag", "run", "--as-of", AS_OF])?;
     let elapsed = started.elapsed();
-    let versions = answer["versions"].as_array();
-    let versions = versions.context("the response has no `versions`")?;
+    let versions = list(&answer, "versions")?;
     let tags = versions.len();
     println!("  {tags} tags computed and published atomically in {elapsed:.1?}");
     for version in versions {
@@ -226,8 +225,7 @@ fn count_segments(client: &Client, truth: &Cdnow) -> Result<Vec<f64>> {
             .values()
             .filter(|c| c.is_in(segment))
             .count() as u64;
-        let elapsed = answer["elapsed_ms"].as_f64();
-        let elapsed = elapsed.context("the response has no `elapsed_ms`")?;
+        let elapsed = decimal(&answer, "elapsed_ms")?;
         println!("  {count:>7} people (expected {expected}), {elapsed:.2} ms in the server");
         check(segment, count, expected)?;
         latencies_ms.push(elapsed);
@@ -242,7 +240,7 @@ const COMPARED: &str = "recency,frequency,monetary,cds,\
 /// Figures, scores and classes of every single customer.
 fn compare_people(client: &Client, truth: &Cdnow, out: &Path) -> Result<()> {
     println!("\n==> compare every person with the reference implementation");
-    let path = out.to_str().context("the path is not valid UTF-8")?;
+    let path = utf8(out)?;
     let flags = ["--with", COMPARED, "--identifiers", "customer_id"];
     let members = ["members", "TRUE", "--out", path, "--overwrite"];
     client.ask(&[&members[..], &flags].concat())?;

@@ -1,5 +1,6 @@
 //! Commands of `tagma` against a server, answered as JSON.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -13,6 +14,8 @@ pub(crate) struct Client {
     program: PathBuf,
     endpoint: String,
     folder: PathBuf,
+    /// Added to every command.
+    flags: &'static [&'static str],
     interrupt: Interrupt,
 }
 
@@ -23,8 +26,15 @@ impl Client {
             program: program.to_owned(),
             endpoint: endpoint.to_owned(),
             folder: folder.to_owned(),
+            flags: &[],
             interrupt: Interrupt::default(),
         }
+    }
+
+    /// Adds `flags`, such as credentials, to every command.
+    pub(crate) fn with_flags(mut self, flags: &'static [&'static str]) -> Self {
+        self.flags = flags;
+        self
     }
 
     /// Commands are refused once somebody has asked to end.
@@ -43,11 +53,8 @@ impl Client {
     pub(crate) fn show(&self, arguments: &[&str]) -> Result<()> {
         self.interrupt.check()?;
         announce(arguments);
-        let status = Command::new(&self.program)
-            .args(arguments)
-            .args(["--endpoint", &self.endpoint])
-            .current_dir(&self.folder)
-            .stdin(Stdio::null())
+        let status = self
+            .command(arguments)
             .status()
             .with_context(|| format!("cannot run {}", self.program.display()))?;
         ensure!(
@@ -61,11 +68,9 @@ impl Client {
     /// Runs the command, parses its JSON.
     pub(crate) fn ask_quietly(&self, arguments: &[&str]) -> Result<Value> {
         self.interrupt.check()?;
-        let output = Command::new(&self.program)
-            .args(arguments)
-            .args(["--output", "json", "--endpoint", &self.endpoint])
-            .current_dir(&self.folder)
-            .stdin(Stdio::null())
+        let output = self
+            .command(arguments)
+            .args(["--output", "json"])
             .output()
             .with_context(|| format!("cannot run {}", self.program.display()))?;
         if !output.status.success() {
@@ -78,6 +83,40 @@ impl Client {
             );
         }
         serde_json::from_slice(&output.stdout).context("the output of `tagma` is not valid JSON")
+    }
+
+    /// Whether the server responds to a count.
+    pub(crate) fn is_ready(&self) -> bool {
+        let count = ["count", "TRUE", "--request-timeout", "2s"];
+        self.ask_quietly(&count).is_ok()
+    }
+
+    /// Applies YAML documents, by way of a file in the client's directory.
+    pub(crate) fn apply(&self, documents: &str) -> Result<()> {
+        fs::write(self.folder.join("documents.yaml"), documents)?;
+        self.ask_quietly(&["apply", "-f", "documents.yaml"])
+            .map(drop)
+    }
+
+    /// Loads a file or a directory, and returns the response.
+    pub(crate) fn load(&self, path: &Path, flags: &[&str]) -> Result<Value> {
+        self.ask_quietly(&[&["load", utf8(path)?], flags].concat())
+    }
+
+    /// The number of people who match `expr`.
+    pub(crate) fn count(&self, expr: &str) -> Result<u64> {
+        number(&self.ask_quietly(&["count", expr])?, &["count"])
+    }
+
+    fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new(&self.program);
+        command
+            .args(arguments)
+            .args(self.flags)
+            .args(["--endpoint", &self.endpoint])
+            .current_dir(&self.folder)
+            .stdin(Stdio::null());
+        command
     }
 }
 
@@ -110,4 +149,21 @@ pub(crate) fn number(answer: &Value, path: &[&str]) -> Result<u64> {
             path.join(".")
         )
     })
+}
+
+/// A number that may have a fraction.
+pub(crate) fn decimal(response: &Value, field: &str) -> Result<f64> {
+    let value = response[field].as_f64();
+    value.with_context(|| format!("no `{field}` in the response {response}"))
+}
+
+/// The entries of a list.
+pub(crate) fn list<'a>(response: &'a Value, field: &str) -> Result<&'a Vec<Value>> {
+    let entries = response[field].as_array();
+    entries.with_context(|| format!("the response has no `{field}`"))
+}
+
+/// A path as an argument of a command.
+pub(crate) fn utf8(path: &Path) -> Result<&str> {
+    path.to_str().context("the path is not valid UTF-8")
 }

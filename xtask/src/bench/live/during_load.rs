@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, anyhow};
 use serde_json::Value;
 
-use crate::bench::machine::load_average;
 use crate::bench::report::{Figure, Report, Target};
-use crate::bench::subject::{Cluster, Subject};
+use crate::bench::subject::Subject;
+use crate::bench::wait::until_live;
 use crate::bench::{Scale, purchases};
-use crate::demo::client::{Client, number};
+use crate::demo::client::{Client, decimal, number};
 
 /// An acknowledged row is in every count by then, ninety-nine times of a hundred.
 const VISIBLE_MS: f64 = 1_000.0;
@@ -49,11 +49,9 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
         scale.rows
     );
     let cluster = subject.cluster()?;
-    let documents = subject.file("live.yaml");
-    fs::write(&documents, DOCUMENTS)?;
-    let documents = documents.to_str().context("the path is not valid UTF-8")?;
-    cluster.client.ask_quietly(&["apply", "-f", documents])?;
-    wait_until_live(&cluster)?;
+    cluster.client.apply(DOCUMENTS)?;
+    let deadline = Instant::now() + LIVE_WITHIN;
+    until_live(&cluster.client, "visits_so_far", deadline, PAUSE)?;
     let file = subject.file("beside.txt");
     purchases::write(&file, scale.rows, scale.seed)?;
     let is_measured = AtomicBool::new(false);
@@ -73,34 +71,11 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     cluster.stop()
 }
 
-fn wait_until_live(cluster: &Cluster) -> Result<()> {
-    let started = Instant::now();
-    loop {
-        let shown = cluster
-            .client
-            .ask_quietly(&["tag", "show", "visits_so_far"])?;
-        if shown["tag"]["live_index"].is_u64() {
-            return Ok(());
-        }
-        ensure!(
-            started.elapsed() < LIVE_WITHIN,
-            "the tag did not become live within {LIVE_WITHIN:?}: {shown}"
-        );
-        thread::park_timeout(PAUSE);
-    }
-}
-
 /// Loads the file, then others of the same size, until all is measured; how many rows.
 fn load_until(is_over: &AtomicBool, client: &Client, file: &Path, scale: &Scale) -> Result<u64> {
-    let path = file.to_str().context("the path is not valid UTF-8")?;
-    let load: Vec<&str> = ["load", path]
-        .iter()
-        .chain(purchases::LOAD)
-        .copied()
-        .collect();
     let (mut rows, mut seed) = (0, scale.seed);
     loop {
-        let answer = client.ask_quietly(&load)?;
+        let answer = client.load(file, purchases::LOAD)?;
         rows += number(&answer, &["loads", "0", "rows"])?;
         if is_over.load(Ordering::Relaxed) {
             return Ok(rows);
@@ -112,18 +87,12 @@ fn load_until(is_over: &AtomicBool, client: &Client, file: &Path, scale: &Scale)
 }
 
 fn figure(measured: &Value, loaded: u64) -> Result<Figure> {
-    let of = |field: &str| {
-        let value = measured[field].as_f64();
-        value.with_context(|| format!("no `{field}` in the response {measured}"))
-    };
+    let of = |field: &str| decimal(measured, field);
     let what = "delay until a count includes an acknowledged row, during a load";
     let figure = Figure::new(what, of("p99_ms")?, format!("ms, p99 of {ROWS}"))
         .target(Target::AtMost(VISIBLE_MS))
         .beside("p50 ms", of("p50_ms")?)
         .beside("max ms", of("max_ms")?)
         .beside("rows loaded meanwhile", loaded as f64);
-    Ok(match load_average() {
-        Some(load) => figure.beside("load average", load),
-        None => figure,
-    })
+    Ok(figure.with_load_average())
 }

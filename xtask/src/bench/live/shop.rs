@@ -147,7 +147,7 @@ impl Shop {
 
     /// Declares the tables, and loads the members and the history.
     pub(super) fn load(self, subject: &Subject, cluster: &Cluster) -> Result<()> {
-        apply(subject, cluster, TABLES)?;
+        cluster.client.apply(TABLES)?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
         let ago = |seconds: u32| (now - u64::from(seconds)).cast_signed() * 1_000_000;
         load(subject, cluster, &USERS, self.people, &|person, rows| {
@@ -172,13 +172,6 @@ impl Shop {
     }
 }
 
-pub(super) fn apply(subject: &Subject, cluster: &Cluster, documents: &str) -> Result<()> {
-    let path = subject.file("shop.yaml");
-    fs::write(&path, documents)?;
-    let apply = ["apply", "-f", &path.to_string_lossy()];
-    cluster.client.ask_quietly(&apply).map(drop)
-}
-
 fn load(
     subject: &Subject,
     cluster: &Cluster,
@@ -193,8 +186,7 @@ fn load(
         rows.end_row()?;
     }
     rows.finish()?;
-    let load = ["load", &path.to_string_lossy(), "--table", table.name];
-    let loaded = cluster.client.ask_quietly(&load)?;
+    let loaded = cluster.client.load(&path, &["--table", table.name])?;
     ensure!(
         number(&loaded, &["loads", "0", "rows"])? == count,
         "{loaded}"

@@ -9,6 +9,7 @@ use anyhow::{Result, anyhow};
 
 use super::api::Api;
 use super::shop::Shop;
+use crate::bench::wait::pause_until;
 
 pub(super) const EVENTS_PER_SECOND: u64 = 1_000;
 const BATCH_EVENTS: u64 = 25;
@@ -50,10 +51,4 @@ pub(super) fn during<T>(
     })?;
     let (events, seconds) = (next.into_inner(), started.elapsed().as_secs_f64());
     Ok((measured, Sent { events, seconds }))
-}
-
-pub(super) fn pause_until(time: Instant) {
-    while let Some(left) = time.checked_duration_since(Instant::now()) {
-        thread::park_timeout(left);
-    }
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
+use crate::demo::client::Client;
 use crate::random::Random;
 
 pub(super) const FILE: &str = "lookup.csv";
@@ -64,8 +65,15 @@ pub(super) fn write(path: &Path, people: u64, seed: u64) -> Result<()> {
     Ok(out.flush()?)
 }
 
+/// Loads [`FILE`] into Tagma, and computes the tags.
+pub(super) fn load(client: &Client) -> Result<()> {
+    client.apply(&documents())?;
+    client.load(Path::new(FILE), &["--table", TABLE])?;
+    client.ask_quietly(&["tag", "run"]).map(drop)
+}
+
 /// Tagma's definitions of the table, the tags and the segment.
-pub(super) fn documents() -> String {
+fn documents() -> String {
     let (mut columns, mut documents) = (String::new(), String::new());
     for (tag, (kind, column, _)) in tags().iter().zip(TYPES.iter().cycle()) {
         let _infallible = writeln!(columns, "  {tag}: {column}");

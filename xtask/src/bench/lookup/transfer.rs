@@ -3,7 +3,6 @@
 //! Both servers hold the people of the lookup benchmark. One client reads them in alternation. It
 //! only frames the rows, so that a driver's cost does not hide a difference between the servers.
 
-use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Instant;
 
@@ -47,17 +46,13 @@ pub(crate) fn measure(
     println!("\n==> postgres: {} rows over its protocol", scale.rows);
     let file = subject.file(people::FILE);
     people::write(&file, scale.rows, scale.seed)?;
-    fs::write(subject.file("transfer.yaml"), people::documents())?;
     let postgres = Postgres::start(workspace, &file)?;
     let address = free_address()?;
     let flag = format!("--postgres={address}");
     let mut server = Server::start_with(subject.program(), &subject.file("transfer"), &[&flag])?;
     let client = Client::new(subject.program(), server.endpoint(), subject.folder());
-    let count = ["count", "TRUE", "--request-timeout", "2s"];
-    server.wait_until(|_| client.ask_quietly(&count).is_ok())?;
-    client.ask_quietly(&["apply", "-f", "transfer.yaml"])?;
-    client.ask_quietly(&["load", people::FILE, "--table", TABLE])?;
-    client.ask_quietly(&["tag", "run"])?;
+    server.wait_until(|_| client.is_ready())?;
+    people::load(&client)?;
     let mut connections = [PostgresConnection::open(address, "")?, postgres.open()?];
     for (table, columns, format) in CASES {
         let is_binary = format != "text";

@@ -1,11 +1,11 @@
 //! The files of the demo's world: how they are made, and how those of a source are loaded.
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use serde_json::Value;
 
 use crate::bench::Scale;
 use crate::bench::subject::Subject;
-use crate::demo::client::Client;
+use crate::demo::client::{Client, list};
 
 /// The sources, as folders and as tables, in the order in which a company would connect them. The
 /// last one is one file.
@@ -23,12 +23,8 @@ pub(super) const WORLD: &str = "world";
 /// Loads the files of a source; what became of each.
 pub(super) fn load_source(subject: &Subject, client: &Client, source: &str) -> Result<Vec<Value>> {
     let folder = subject.file(WORLD).join(source);
-    let path = folder.to_str().context("the path is not valid UTF-8")?;
-    let answer = client.ask_quietly(&["load", path, "--table", source])?;
-    answer["loads"]
-        .as_array()
-        .cloned()
-        .context("the response has no `loads`")
+    let answer = client.load(&folder, &["--table", source])?;
+    list(&answer, "loads").cloned()
 }
 
 /// Writes the sources; answers what was made.

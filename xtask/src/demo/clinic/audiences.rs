@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::people::text;
 use super::run::{AS_OF, Stand};
-use crate::demo::client::number;
+use crate::demo::client::{decimal, list, number};
 use crate::demo::text::{percent, thousands};
 
 /// The segment that is shown step by step.
@@ -15,9 +15,7 @@ const STEPS_OF: &str = "wake_valuable";
 pub(super) fn count(stand: &Stand) -> Result<Vec<f64>> {
     println!("\n==> count the audiences");
     let listed = stand.client.ask(&["segment", "list"])?;
-    let segments = listed["segments"]
-        .as_array()
-        .context("the response has no `segments`")?;
+    let segments = list(&listed, "segments")?;
     println!("  $ tagma count \"segment('…')\" --as-of {AS_OF}");
     let mut latencies_ms = Vec::new();
     for segment in segments {
@@ -29,8 +27,7 @@ pub(super) fn count(stand: &Stand) -> Result<Vec<f64>> {
             number(&answer, &["count"])?,
             number(&answer, &["population"])?,
         );
-        let elapsed = answer["elapsed_ms"].as_f64();
-        let elapsed = elapsed.context("the response has no `elapsed_ms`")?;
+        let elapsed = decimal(&answer, "elapsed_ms")?;
         latencies_ms.push(elapsed);
         println!(
             "  {:>8} {:>7} {elapsed:>6.1} ms  {name}: {}, {}",

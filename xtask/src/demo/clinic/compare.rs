@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use super::people::{IDENTIFIERS, oneid, text};
 use super::reference::{Chosen, Somebody, Tags, World, is_in};
 use super::run::{AS_OF, Stand, members};
+use crate::demo::client::list;
 use crate::demo::text::thousands;
 
 /// Differences that an error names.
@@ -64,9 +65,7 @@ pub(super) fn people(stand: &Stand, world: &World, tags: &[String]) -> Result<Kn
 
 fn segments(stand: &Stand) -> Result<Members> {
     let listed = stand.client.ask_quietly(&["segment", "list"])?;
-    let listed = listed["segments"]
-        .as_array()
-        .context("the response has no `segments`")?;
+    let listed = list(&listed, "segments")?;
     let mut found = Members::new();
     for name in listed.iter().map(|segment| text(segment, "name")) {
         let file = members(stand, &format!("segment('{name}')"), &["--as-of", AS_OF])?;

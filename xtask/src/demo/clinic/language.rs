@@ -13,6 +13,7 @@ use super::compare::owner;
 use super::people::{IDENTIFIERS, oneid};
 use super::reference::{Facts, Listed, World, chosen};
 use super::run::{AS_OF, Stand, members};
+use crate::demo::client::list;
 use crate::demo::text::thousands;
 
 /// The folder of the definitions.
@@ -38,9 +39,7 @@ pub(super) fn ask(stand: &Stand, root: &Path, world: &World) -> Result<usize> {
     let question = ["count", &audience, "--waterfall", "--as-of", AS_OF];
     stand.client.show(&question)?;
     let steps = stand.client.ask_quietly(&question)?;
-    let steps = steps["waterfall"]
-        .as_array()
-        .context("the response has no `waterfall`")?;
+    let steps = list(&steps, "waterfall")?;
     // The first step is everybody, without an expression.
     let conditions: Vec<&str> = steps.iter().filter_map(|s| s["expr"].as_str()).collect();
     let everybody = Everybody::read(stand, world)?;

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::reference::World;
 use super::run::Stand;
-use crate::demo::client::number;
+use crate::demo::client::{list, number};
 use crate::demo::text::{thousands, took};
 
 /// Tables of people, in the order in which a company would connect its sources.
@@ -73,9 +73,7 @@ fn source(stand: &Stand, table: &str, rows: u64) -> Result<u64> {
         loading.join()
     });
     let answer = answer.ok().context("the load thread panicked")??;
-    let loads = answer["loads"]
-        .as_array()
-        .context("the response has no `loads`")?;
+    let loads = list(&answer, "loads")?;
     let sum = |field: &str| -> u64 { loads.iter().filter_map(|load| load[field].as_u64()).sum() };
     let (taken, rejected) = (sum("rows"), sum("rejected"));
     ensure!(

@@ -4,13 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
 use super::reference::World;
 use super::summary::Summary;
 use super::{audiences, compare, language, load, people};
 use crate::cargo::Workspace;
-use crate::demo::client::{Client, number};
+use crate::demo::client::{Client, list, number, utf8};
 use crate::demo::cluster;
 use crate::demo::interrupt::Interrupt;
 use crate::demo::server::Server;
@@ -183,11 +183,8 @@ fn generate(stand: &Stand, settings: &Settings) -> Result<Generated> {
 
 fn define(stand: &Stand, example: &Path) -> Result<()> {
     println!("\n==> apply the definitions (YAML and SQL files)");
-    let example = example.to_str().context("the path is not valid UTF-8")?;
-    let applied = stand.client.ask(&["apply", "-f", example])?;
-    let changes = applied["changes"]
-        .as_array()
-        .context("the response has no `changes`")?;
+    let applied = stand.client.ask(&["apply", "-f", utf8(example)?])?;
+    let changes = list(&applied, "changes")?;
     let of = |kind: &str| changes.iter().filter(|c| c["document"] == kind).count();
     println!(
         "  {} identifier types, {} tables, {} tags, {} segments",
@@ -205,9 +202,7 @@ fn compute_tags(stand: &Stand) -> Result<TagRun> {
     let started = Instant::now();
     let answer = stand.client.ask(&["tag", "run", "--as-of", AS_OF])?;
     let elapsed = started.elapsed();
-    let versions = answer["versions"]
-        .as_array()
-        .context("the response has no `versions`")?;
+    let versions = list(&answer, "versions")?;
     let names = versions
         .iter()
         .filter_map(|version| version["tag"].as_str());
@@ -223,7 +218,7 @@ fn compute_tags(stand: &Stand) -> Result<TagRun> {
 /// Writes a file for `members` and answers its text.
 pub(super) fn members(stand: &Stand, expression: &str, flags: &[&str]) -> Result<String> {
     let out = stand.folder.join("members.csv");
-    let path = out.to_str().context("the path is not valid UTF-8")?;
+    let path = utf8(&out)?;
     let members = ["members", expression, "--purpose=operations", "--out", path];
     let arguments = [&members, flags].concat();
     stand.client.ask_quietly(&arguments)?;
