@@ -19,4 +19,4 @@ mod set;
 mod testing;
 pub mod timeline;
 
-pub use set::{InvalidSet, OrdinalSet};
+pub use set::OrdinalSet;

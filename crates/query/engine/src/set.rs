@@ -1,9 +1,6 @@
 //! A set of people of one shard, as an evaluation returns it.
 
-use std::io;
-
 use roaring::RoaringBitmap;
-use tagma_core::ErrorKind;
 
 use crate::chunk::{CHUNK_WORDS, ChunkSet, join, split};
 
@@ -13,18 +10,6 @@ const LISTED_MAX: u32 = 4_096;
 /// A set of people of one shard, by ordinal, as a Roaring bitmap.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct OrdinalSet(RoaringBitmap);
-
-/// Bytes are not a Roaring bitmap in the portable format.
-#[derive(Debug, thiserror::Error)]
-#[error("not a Roaring bitmap in the portable format")]
-pub struct InvalidSet(#[source] io::Error);
-
-impl InvalidSet {
-    /// The error's category, which tells the caller how to react.
-    pub fn kind(&self) -> ErrorKind {
-        ErrorKind::Corrupt
-    }
-}
 
 impl OrdinalSet {
     /// The empty set.
@@ -145,19 +130,6 @@ impl OrdinalSet {
             .expect("a vector takes every write");
         bytes
     }
-
-    /// Reads the portable Roaring format, checking all of it.
-    ///
-    /// # Errors
-    /// [`InvalidSet`], also where bytes are left over.
-    pub fn deserialize(mut bytes: &[u8]) -> Result<Self, InvalidSet> {
-        let bitmap = RoaringBitmap::deserialize_from(&mut bytes).map_err(InvalidSet)?;
-        if bytes.is_empty() {
-            return Ok(Self(bitmap));
-        }
-        let left_over = io::Error::new(io::ErrorKind::InvalidData, "trailing bytes");
-        Err(InvalidSet(left_over))
-    }
 }
 
 impl FromIterator<u32> for OrdinalSet {
@@ -174,7 +146,7 @@ mod tests {
     fn a_set_survives_bytes_and_keeps_its_order() {
         let set: OrdinalSet = [7, 1, 65_535, 65_536, u32::MAX].into_iter().collect();
         let bytes = set.serialize();
-        let back = OrdinalSet::deserialize(&bytes).expect("own bytes");
+        let back = OrdinalSet(RoaringBitmap::deserialize_from(&bytes[..]).expect("own bytes"));
         assert_eq!(back, set);
         let ordinals: Vec<_> = back.iter().collect();
         assert_eq!(ordinals, [1, 7, 65_535, 65_536, u32::MAX]);
@@ -228,19 +200,6 @@ mod tests {
             assert!(people.iter().eq(positions.iter().copied()), "{chunk}");
             assert_eq!(set.chunk_len(chunk) as usize, positions.len());
         }
-    }
-
-    #[test]
-    fn damaged_bytes_are_an_error() {
-        let set: OrdinalSet = (0..10_000).step_by(3).collect();
-        let bytes = set.serialize();
-        for len in 0..bytes.len().min(300) {
-            assert!(OrdinalSet::deserialize(&bytes[..len]).is_err(), "{len}");
-        }
-        let mut longer = bytes.clone();
-        longer.push(0);
-        let error = OrdinalSet::deserialize(&longer).expect_err("left over");
-        assert_eq!(error.kind(), ErrorKind::Corrupt);
     }
 
     #[test]

@@ -56,8 +56,6 @@ pub struct Webhook {
     pub tags: BTreeMap<String, Value>,
     /// The number of calls that changed a set.
     pub set_changes: u64,
-    /// The number of calls rejected for their signature or timestamp.
-    pub bad_signatures: u64,
     /// The `webhook-id` of every processed call.
     pub processed: HashSet<String>,
 }
@@ -143,7 +141,6 @@ impl Webhook {
 impl Service for Webhook {
     fn handle(&mut self, request: &Request) -> Response {
         if !is_signed(request) {
-            self.bad_signatures += 1;
             return Response::empty(401);
         }
         let Ok(Payload { r#type, mut data }) = serde_json::from_slice(&request.body) else {

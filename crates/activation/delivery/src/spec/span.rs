@@ -1,6 +1,6 @@
 //! Lengths of time as documents write them: `30s`, `15m`, `2h`, `7d`.
 
-use std::{fmt, str::FromStr, time::Duration};
+use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
@@ -24,11 +24,6 @@ impl Span {
     /// The length in microseconds.
     pub fn micros(self) -> i64 {
         i64::from(self.0) * MICROS_PER_SECOND
-    }
-
-    /// The length as a `Duration`.
-    pub fn duration(self) -> Duration {
-        Duration::from_secs(self.0.into())
     }
 }
 
