@@ -39,11 +39,10 @@ pub(crate) async fn train(
     is_modified: bool,
 ) -> Result<StoredModel> {
     let (form, today) = (trainer.run.form, trainer.today);
-    let mut purchases = purchases(form);
+    let purchases = purchases(form);
     let horizon_days = form.horizon_days;
     purchases.check(&trainer.tables)?;
     let history = trainer.history(&form.rows).await?;
-    purchases.separates_amounts = !history.has_old_shard;
     let (first, last) = history.days.unwrap_or((today, today));
     let days = today.abs_diff(last);
     if days > STALE_DAYS {

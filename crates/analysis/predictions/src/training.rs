@@ -289,14 +289,12 @@ impl Trainer<'_> {
         let mut periods = Periods::choose(ages, form.horizon_days)?;
         let end_of_event = days.map_or(today, |(_, last)| last + 1);
         let mut spec = spec(form);
-        if !history.has_old_shard {
-            spec.lag_days = self
-                .end_of_table(end_of_event)
-                .await?
-                .abs_diff(end_of_event);
-            if spec.eligible.is_none() {
-                spec.visitors = visitor_window(self.host, &spec, &mut periods.training);
-            }
+        spec.lag_days = self
+            .end_of_table(end_of_event)
+            .await?
+            .abs_diff(end_of_event);
+        if spec.eligible.is_none() {
+            spec.visitors = visitor_window(self.host, &spec, &mut periods.training);
         }
         let cutoff = end_of_event.saturating_add_unsigned(spec.lag_days);
         let ages = [periods.validation].into_iter().chain(periods.training);

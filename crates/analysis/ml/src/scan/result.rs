@@ -63,17 +63,11 @@ pub struct ScanResult {
     pub examples: Vec<Example>,
     /// In any order: each today and, if they were one then, at the earlier cutoff.
     pub customers: Vec<(Customer, Option<Customer>)>,
-    /// Whether a shard runs release 0.3, whose results lack this field. It ignores `lag_days`,
-    /// `visitors` and `separates_amounts`, so a model must not use them.
-    #[serde(default = "from_old_shard")]
-    pub has_old_shard: bool,
+    /// Always false. A coordinator of 0.5.0 trains a simpler model if a result lacks this field.
+    has_old_shard: bool,
     /// They stay on their shard.
     #[serde(skip)]
     pub scores: Scores,
-}
-
-fn from_old_shard() -> bool {
-    true
 }
 
 impl ScanResult {
@@ -91,7 +85,6 @@ impl ScanResult {
         let other = other.map_err(|_| Error::Input("the result of a shard cannot be decoded"))?;
         self.add_days(other.days);
         self.people += other.people;
-        self.has_old_shard |= other.has_old_shard;
         self.classes = [0, 1].map(|class| self.classes[class] + other.classes[class]);
         for (position, (column, values)) in other.values.into_iter().enumerate() {
             match self.values.get_mut(position) {

@@ -400,14 +400,9 @@ fn a_visitor_is_an_example_within_the_window_and_a_buyer_always() {
 }
 
 #[test]
-fn one_result_without_the_newer_field_marks_an_old_shard() {
-    let new = ScanResult::default().encode();
-    // Under another name, the field is ignored.
-    let mut old = new.clone();
-    old[new.windows(7).position(|name| name == b"has_old").unwrap()] = b'x';
-    let mut all = ScanResult::default();
-    for (bytes, expected) in [(&new, false), (&old, true), (&new, true)] {
-        all.add_shard(bytes).unwrap();
-        assert_eq!(all.has_old_shard, expected);
-    }
+fn a_result_tells_a_coordinator_of_the_last_release_that_its_shard_is_not_old() {
+    // In MessagePack, 0xc2 is `false`.
+    let field = b"has_old_shard\xc2";
+    let bytes = ScanResult::default().encode();
+    assert!(bytes.windows(field.len()).any(|part| part == field));
 }
