@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{Message, time::print_timestamp};
+use tagma_core::{Message, sql_text::string_literal, time::print_timestamp};
 
 use super::{
     CampaignSpec,
@@ -80,20 +80,19 @@ pub(super) fn uncounted_steps(spec: &CampaignSpec) -> Result<Vec<StepProgress>> 
     Ok(steps.collect())
 }
 
-fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
-}
-
 const ENTRY: &str = "event IN ('entered', 'held_out')";
 
 fn edge_rows(number: usize, name: &str) -> String {
-    let (step, name) = (number + 1, quoted(name));
+    let (step, name) = (number + 1, string_literal(name));
     format!("event = 'advanced' AND step = {step} AND reason = {name}")
 }
 
 /// The source of a campaign's own rows in a subquery, up to the last `AND`.
 fn own_rows(table: &str, run: &Run) -> String {
-    let (name, since) = (quoted(&run.spec.name), print_timestamp(run.started_at));
+    let (name, since) = (
+        string_literal(&run.spec.name),
+        print_timestamp(run.started_at),
+    );
     format!("{table} WHERE campaign = {name} AND ts >= TIMESTAMP '{since}' AND")
 }
 
@@ -121,7 +120,7 @@ impl<'r> Counter<'r> {
             return condition.to_owned();
         }
         let later = versions.iter().filter(|&&version| version > 1);
-        let later = Vec::from_iter(later.map(|&version| quoted(&version_label(version))));
+        let later = Vec::from_iter(later.map(|&version| string_literal(&version_label(version))));
         let terms = [
             versions.contains(&1).then(|| "variant IS NULL".to_owned()),
             (!later.is_empty()).then(|| format!("variant IN ({})", later.join(", "))),

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use futures::TryStreamExt;
-use tagma_core::{OneId, catalog::Record, message, time::print_timestamp};
+use tagma_core::{
+    OneId, catalog::Record, message, sql_text::string_literal, time::print_timestamp,
+};
 
 use super::{
     ComparedStep, Comparison, Report, ReportOptions, ReportRow,
@@ -12,7 +14,7 @@ use super::{
     results::Results,
     sends::{Messages, SendResults, Spending},
     service::Measured,
-    set::{PeopleSet, quoted},
+    set::PeopleSet,
     variants::{ArmColumn, VariantEntries},
 };
 use crate::{
@@ -390,8 +392,14 @@ impl Engine {
             }
         }
         drop(members);
-        let (name, started) = (&run.spec.name, quoted(&print_timestamp(run.started_at)));
-        let filter = format!("campaign = {} AND ts >= TIMESTAMP {started}", quoted(name));
+        let (name, started) = (
+            &run.spec.name,
+            string_literal(&print_timestamp(run.started_at)),
+        );
+        let filter = format!(
+            "campaign = {} AND ts >= TIMESTAMP {started}",
+            string_literal(name)
+        );
         Ok(entries.finish(self.rows_of(filter), "event = 'entered'".to_owned()))
     }
 

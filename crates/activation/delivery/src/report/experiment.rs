@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::OneId;
+use tagma_core::{OneId, sql_text::string_literal};
 
-use super::set::{PeopleSet, Rows, quoted};
+use super::set::{PeopleSet, Rows};
 use crate::reason::DUPLICATE_ADDRESS;
 
 const HELD_OUT: &str = "event = 'held_out'";
@@ -146,7 +146,7 @@ impl Participations {
 
     pub(super) fn finish(self, rows: Rows, treated_rows: String) -> Experiment {
         let treated = PeopleSet::new(self.treated, rows.any(&treated_rows));
-        let duplicates = rows.any(&format!("reason = {}", quoted(DUPLICATE_ADDRESS)));
+        let duplicates = rows.any(&format!("reason = {}", string_literal(DUPLICATE_ADDRESS)));
         let duplicates = PeopleSet::new(self.duplicates, duplicates);
         let drawn = PeopleSet::new(self.held_out, rows.any(HELD_OUT));
         let held_out = drawn.without(&treated).without(&duplicates);
@@ -175,7 +175,7 @@ impl Experiment {
         let mut layers = Vec::new();
         for (name, people) in &self.layers {
             let among = |group: &PeopleSet, rows: &str| {
-                let with = |rows: &str| format!("{rows} AND layer = {}", quoted(name));
+                let with = |rows: &str| format!("{rows} AND layer = {}", string_literal(name));
                 let expr = if self.merged_people == 0 {
                     self.rows.any(&with(rows))
                 } else {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::OneId;
+use tagma_core::{OneId, sql_text::string_literal};
 
 use super::{
     ChannelResult,
     experiment::{Experiment, Participation, Participations},
-    set::{PeopleSet, Rows, quoted},
+    set::{PeopleSet, Rows},
     variants::{ArmColumn, VariantEntries, VariantPeople},
 };
 use crate::{
@@ -197,7 +197,7 @@ impl Engine {
     }
 
     fn finish_send(&self, id: &str, all: Entries, variant_specs: Vec<Variant>) -> SendResults {
-        let rows = self.rows_of(format!("delivery = {}", quoted(id)));
+        let rows = self.rows_of(format!("delivery = {}", string_literal(id)));
         let mut messages = latest_messages(&rows, all.attempts);
         for ((outcome, reason), people) in all.outcomes {
             let people = PeopleSet::new(people, self.outcome_expr(id, outcome, &reason));
@@ -216,7 +216,7 @@ impl Engine {
             };
             entries.finish(&experiment.held_out, &column)
         };
-        let (treated, merged) = (&experiment.treated_rows, quoted(reason::MERGED));
+        let (treated, merged) = (&experiment.treated_rows, string_literal(reason::MERGED));
         let assigned = format!("({treated} OR event = 'skipped' AND reason <> {merged})");
         SendResults {
             variants: finish(all.variants, treated),
@@ -236,7 +236,11 @@ fn latest_messages(rows: &Rows, mut attempts: Vec<(OneId, i64, Outcome)>) -> Mes
     let with = |outcomes: &[Outcome]| {
         let latest = attempts.chunk_by(|a, b| a.0 == b.0).filter_map(<[_]>::last);
         let people = latest.filter(|attempt| outcomes.contains(&attempt.2));
-        let names = Vec::from_iter(outcomes.iter().map(|outcome| quoted(outcome.name())));
+        let names = Vec::from_iter(
+            outcomes
+                .iter()
+                .map(|outcome| string_literal(outcome.name())),
+        );
         let expr = format!("{} IN ({})", rows.last_event(TREATED), names.join(", "));
         PeopleSet::new(people.map(|attempt| attempt.0).collect(), expr)
     };

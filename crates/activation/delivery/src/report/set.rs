@@ -92,11 +92,6 @@ impl PeopleSet {
     }
 }
 
-/// A string literal of the segment language.
-pub(super) fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
-}
-
 /// The rows of the outcomes table that belong to one delivery or campaign.
 #[derive(Debug, Clone)]
 pub(super) struct Rows {

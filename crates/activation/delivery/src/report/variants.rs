@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     OneId,
     segment::{bucket_lots, lot},
+    sql_text::string_literal,
 };
 
-use super::set::{PeopleSet, Rows, quoted};
+use super::set::{PeopleSet, Rows};
 
 /// The seed of the hash. Changing it moves people between the variants of existing reports.
 const SEED: u32 = 1_917_043;
@@ -88,7 +89,7 @@ impl VariantEntries {
 /// The expression for the treated people of a variant.
 fn expr(column: &ArmColumn, name: &str, has_choice: bool) -> String {
     let (rows, treated, column) = (column.rows, column.condition, column.name);
-    let name = quoted(name);
+    let name = string_literal(name);
     if !has_choice {
         return rows.any(&format!("{treated} AND {column} = {name}"));
     }

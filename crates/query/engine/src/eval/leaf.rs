@@ -199,7 +199,18 @@ pub(super) fn slots_of(node: &Node) -> Vec<usize> {
 /// The slots of the tags that the leaves of a predicate read, ascending.
 pub(super) fn slots_of_set(set: &Predicate) -> Vec<usize> {
     let mut slots = Vec::new();
-    let mut open = vec![set];
+    for node in leaves([set]) {
+        collect_slots(node, &mut slots);
+    }
+    slots.sort_unstable();
+    slots.dedup();
+    slots
+}
+
+/// The leaves of predicates, in no particular order.
+pub(super) fn leaves<'a>(sets: impl IntoIterator<Item = &'a Predicate>) -> Vec<&'a Node> {
+    let mut nodes = Vec::new();
+    let mut open = Vec::from_iter(sets);
     while let Some(set) = open.pop() {
         match set {
             Predicate::All
@@ -212,12 +223,10 @@ pub(super) fn slots_of_set(set: &Predicate) -> Vec<usize> {
             | Predicate::Selected(_) => {}
             Predicate::And(parts) | Predicate::Or(parts) => open.extend(parts),
             Predicate::Not(inner) => open.push(inner),
-            Predicate::Leaf(node) => collect_slots(node, &mut slots),
+            Predicate::Leaf(node) => nodes.push(node),
         }
     }
-    slots.sort_unstable();
-    slots.dedup();
-    slots
+    nodes
 }
 
 fn collect_slots(node: &Node, slots: &mut Vec<usize>) {

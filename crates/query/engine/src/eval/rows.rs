@@ -17,7 +17,7 @@ use tagma_core::{
 
 use super::{
     Error,
-    leaf::slots_of,
+    leaf::{leaves, slots_of},
     row_keys::RowKeys,
     row_numbers::{BLOCK_PEOPLE, Block},
     row_values::RowChunk,
@@ -88,24 +88,8 @@ struct RowLeaf {
 impl RowLeaves {
     /// Collects the leaves of `predicates` that have row subqueries, with no chunks yet.
     pub fn of(predicates: &[Predicate]) -> Self {
-        let mut nodes = Vec::new();
-        let mut open: Vec<&Predicate> = predicates.iter().collect();
-        while let Some(set) = open.pop() {
-            match set {
-                Predicate::All
-                | Predicate::Nothing
-                | Predicate::Below(_)
-                | Predicate::Lots { .. }
-                | Predicate::People(_)
-                | Predicate::Held(_)
-                | Predicate::Listed(_)
-                | Predicate::Selected(_) => {}
-                Predicate::And(parts) | Predicate::Or(parts) => open.extend(parts),
-                Predicate::Not(inner) => open.push(inner),
-                Predicate::Leaf(node) if !node.row_queries().is_empty() => nodes.push(node),
-                Predicate::Leaf(_) => {}
-            }
-        }
+        let mut nodes = leaves(predicates);
+        nodes.retain(|node| !node.row_queries().is_empty());
         nodes.sort_unstable();
         nodes.dedup();
         let leaf = |node: &Node| RowLeaf {
