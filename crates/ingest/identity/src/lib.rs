@@ -23,6 +23,8 @@ pub mod operate;
 pub mod reresolve;
 pub mod resolve;
 mod table;
+#[cfg(test)]
+mod testing;
 
 pub use self::file::{
     Checkpoint, CheckpointFile, CheckpointFiles, create_key_file, load_key_file, read_map_file,

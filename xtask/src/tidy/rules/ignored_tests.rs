@@ -33,35 +33,20 @@ mod tests {
     use super::*;
     use crate::tidy::rules::snippet::lines;
 
+    fn found(text: &str) -> Vec<usize> {
+        lines(check, "a/src/x.rs", text)
+    }
+
     #[test]
     fn ignored_tests_are_found() {
-        assert_eq!(
-            lines(check, "a/src/x.rs", "#[test]\n#[ignore]\nfn a() {}\n"),
-            [2]
-        );
-        assert_eq!(
-            lines(
-                check,
-                "a/src/x.rs",
-                "#[test]\n#[ignore = \"slow\"]\nfn a() {}\n"
-            ),
-            [2]
-        );
-        assert_eq!(
-            lines(check, "a/src/x.rs", "#[test]\nfn ignore() {}\n"),
-            [0; 0]
-        );
+        assert_eq!(found("#[test]\n#[ignore]\nfn a() {}\n"), [2]);
+        assert_eq!(found("#[test]\n#[ignore = \"slow\"]\nfn a() {}\n"), [2]);
+        assert_eq!(found("#[test]\nfn ignore() {}\n"), [0; 0]);
     }
 
     #[test]
     fn ignored_examples_are_found() {
-        assert_eq!(
-            lines(check, "a/src/x.rs", "//! X.\n//!\n//! ```ignore\n//! ```\n"),
-            [3]
-        );
-        assert_eq!(
-            lines(check, "a/src/x.rs", "//! X.\n//!\n//! ```text\n//! ```\n"),
-            [0; 0]
-        );
+        assert_eq!(found("//! X.\n//!\n//! ```ignore\n//! ```\n"), [3]);
+        assert_eq!(found("//! X.\n//!\n//! ```text\n//! ```\n"), [0; 0]);
     }
 }

@@ -22,21 +22,15 @@ mod tests {
     use super::*;
     use crate::tidy::rules::snippet::lines;
 
+    fn found(text: &str) -> Vec<usize> {
+        lines(check, "a/src/x.rs", text)
+    }
+
     #[test]
     fn the_prefix_is_found_on_tests_only() {
-        assert_eq!(lines(check, "a/src/x.rs", "#[test]\nfn test_a() {}\n"), [2]);
-        assert_eq!(
-            lines(
-                check,
-                "a/src/x.rs",
-                "#[tokio::test]\nasync fn test_a() {}\n"
-            ),
-            [2]
-        );
-        assert_eq!(
-            lines(check, "a/src/x.rs", "#[test]\nfn a_holds() {}\n"),
-            [0; 0]
-        );
-        assert_eq!(lines(check, "a/src/x.rs", "fn test_bit() {}\n"), [0; 0]);
+        assert_eq!(found("#[test]\nfn test_a() {}\n"), [2]);
+        assert_eq!(found("#[tokio::test]\nasync fn test_a() {}\n"), [2]);
+        assert_eq!(found("#[test]\nfn a_holds() {}\n"), [0; 0]);
+        assert_eq!(found("fn test_bit() {}\n"), [0; 0]);
     }
 }

@@ -42,27 +42,14 @@ mod tests {
     use super::*;
     use crate::tidy::rules::snippet::lines;
 
+    fn found(text: &str) -> Vec<usize> {
+        lines(check, "a/src/x.rs", text)
+    }
+
     #[test]
     fn unfinished_code_is_found() {
-        assert_eq!(
-            lines(check, "a/src/x.rs", "fn a() {\n    todo!()\n}\n"),
-            [2]
-        );
-        assert_eq!(
-            lines(
-                check,
-                "a/src/x.rs",
-                "fn a() { x(|| unimplemented!(\"b\")) }"
-            ),
-            [1]
-        );
-        assert_eq!(
-            lines(
-                check,
-                "a/src/x.rs",
-                "// todo!()\nfn todo() { \"todo!()\"; }"
-            ),
-            [0; 0]
-        );
+        assert_eq!(found("fn a() {\n    todo!()\n}\n"), [2]);
+        assert_eq!(found("fn a() { x(|| unimplemented!(\"b\")) }"), [1]);
+        assert_eq!(found("// todo!()\nfn todo() { \"todo!()\"; }"), [0; 0]);
     }
 }

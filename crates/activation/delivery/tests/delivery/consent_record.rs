@@ -19,7 +19,7 @@ use tagma_delivery::{
 
 use crate::{
     consent::reached,
-    host::{Cluster, SetConsent, address, oneid},
+    host::{Cluster, address, oneid},
     sends::slow_cluster,
 };
 
@@ -297,8 +297,7 @@ async fn refusals_without_a_person_are_found_for_exports_and_lose_their_reasons_
     let cluster = slow_cluster(2).await;
     let engine = cluster.engine();
     let addresses = [1, 7].map(address);
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
-    opt_out.await.unwrap();
+    cluster.opt_out("main", &addresses).await;
     let lift = engine.lift_opt_outs(LIFT, "main", &addresses[..1], &[]);
     assert_eq!(lift.await.unwrap().recorded, 1);
     let erasure = cluster.people().erase(1);
@@ -390,10 +389,8 @@ async fn a_new_leader_ends_the_warning_of_a_backlog_when_the_table_is_complete()
 #[tokio::test(start_paused = true)]
 async fn the_table_shows_opt_outs_of_addresses_that_are_no_identifiers() {
     let cluster = slow_cluster(3).await;
-    let engine = cluster.engine();
     let addresses = [1, 100].map(address);
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
-    opt_out.await.unwrap();
+    cluster.opt_out("main", &addresses).await;
     assert_eq!(published(&cluster).await, [1]);
     cluster.people().add([100]);
     cluster.people().consent.created = 1;
@@ -423,11 +420,7 @@ async fn during_an_upgrade_refusals_apply_and_nothing_new_is_stored() {
     let cluster = bound_cluster(3).await;
     cluster.people().feature_level = Some(CONSENT_LEVEL - 1);
     load(&cluster, &[(0, 10, "no", 1), (0, 11, "yes", 2)]);
-    let engine = cluster.engine();
-    engine
-        .set_consent("", "main", Consent::OptedOut, &[], &[oneid(1)])
-        .await
-        .unwrap();
+    cluster.opt_out_people("main", &[oneid(1)]).await;
     cluster.restart();
     assert_eq!(reached(&cluster).await, [address(2)]);
     assert!(published(&cluster).await.is_empty());

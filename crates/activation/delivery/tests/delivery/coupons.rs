@@ -8,13 +8,13 @@ use tagma_core::{
     ErrorKind, Value,
     catalog::{Expected, RETENTION_KEY, RecordChange, RetentionSettings},
 };
-use tagma_delivery::{Action, Consent, DeliveryState, coupon::HolderQuery};
+use tagma_delivery::{Action, DeliveryState, coupon::HolderQuery};
 use tokio::time::sleep;
 
 use crate::{
     campaigns::{self, DAY},
     checks::summary,
-    host::{Cluster, Reply, SetConsent, address, oneid},
+    host::{Cluster, Reply, address, oneid},
     sends::{control, slow_cluster},
 };
 
@@ -105,9 +105,7 @@ async fn only_a_message_that_shows_a_code_uses_one() {
     create(&cluster, "vip", &codes(100..105)).await;
     cluster.people().set(3, "gold", Value::Bool(true));
     let engine = cluster.engine();
-    let opt_out = [address(1)];
-    let consent = engine.set_consent("", "main", Consent::OptedOut, &opt_out, &[]);
-    consent.await.unwrap();
+    cluster.opt_out("main", &[address(1)]).await;
     let text = "{{ coupon('vip') if gold else coupon('gifts') }}";
     let keys = json!({"content": {"text": text}});
     let spec = Cluster::spec(keys.clone());

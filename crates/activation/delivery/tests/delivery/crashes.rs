@@ -20,11 +20,7 @@ async fn populate(seed: u64, count: u32, batch_size: usize) -> Cluster {
         .channel("main", json!({"batch_size": batch_size}))
         .await;
     let opted_out = Vec::from_iter((0..count).step_by(11).map(address));
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedOut, &opted_out, &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &opted_out).await;
     cluster
 }
 
@@ -192,11 +188,7 @@ async fn acknowledged_consent_survives_kills_and_compaction() {
     let cluster = Cluster::start(7);
     cluster.channel("main", json!({})).await;
     let many = Vec::from_iter((100..100_100).map(address));
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedIn, &many, &[])
-        .await
-        .unwrap();
+    cluster.opt_in("main", &many).await;
     cluster.state().faults = Faults {
         crashes: 0.001,
         host_errors: 0.01,

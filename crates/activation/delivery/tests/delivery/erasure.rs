@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use serde_json::json;
 use tagma_core::{ErrorKind, LogIndex, Value, catalog::PurgeProgress};
 use tagma_delivery::{
-    Action, Consent, DeliveryState, Result,
+    Action, DeliveryState, Result,
     channel::UnsubscribeScope,
     task::{Task, TaskQuery, TaskViewer},
 };
@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::{
     campaigns::{self, DAY, SETTLE, cluster_of, info, recipients, send, start},
     checks::summary,
-    host::{Cluster, Faults, SetConsent, address, oneid, until},
+    host::{Cluster, Faults, address, oneid, until},
     sends::{control, slow_cluster},
     syncs::{outside, run, spec, sync_cluster},
 };
@@ -141,9 +141,7 @@ async fn cluster_with_traces(seed: u64) -> (Cluster, String) {
     cluster.people().goal_events = vec![(oneid(7), now, 1.0), (oneid(9), now, 2.0)];
     let engine = cluster.engine();
     engine.delivery_report("", &id).await.unwrap();
-    let person = [oneid(7)];
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &[], &person);
-    opt_out.await.unwrap();
+    cluster.opt_out_people("main", &[oneid(7)]).await;
     sleep(SETTLE).await;
     (cluster, id)
 }

@@ -1,14 +1,12 @@
 //! Late data and late messages: `catch_up`, `expires`, and tasks that the goal has overtaken.
 
 use serde_json::json;
-use tagma_delivery::{
-    Action,
-    task::{TaskQuery, TaskViewer},
-};
+use tagma_delivery::Action;
 use tokio::time::sleep;
 
 use crate::{
     campaigns::{DAY, SETTLE, cluster_of, info, recipients, send, start},
+    erasure::tasks,
     host::{Cluster, oneid},
 };
 
@@ -116,20 +114,8 @@ async fn a_task_is_completed_while_its_person_has_reached_the_goal() {
     )
     .await;
     let outcomes = async |completed| {
-        let viewer = TaskViewer {
-            sees_all: true,
-            ..TaskViewer::default()
-        };
-        let query = TaskQuery {
-            completed,
-            ..TaskQuery::default()
-        };
-        let list = cluster.engine().list_tasks(&viewer, &query).await.unwrap();
-        Vec::from_iter(
-            list.tasks
-                .iter()
-                .map(|task| format!("{}:{}", task.oneid.ordinal(), task.outcome)),
-        )
+        let listed = tasks(&cluster, completed).await.into_iter();
+        Vec::from_iter(listed.map(|task| format!("{}:{}", task.oneid.ordinal(), task.outcome)))
     };
     let order = (oneid(0), cluster.now(), 1.0);
     cluster.people().goal_events.push(order);

@@ -16,7 +16,7 @@ use crate::{
     campaigns::{SETTLE, cluster_of, document, recipients, rows, start},
     checks::summary,
     erasure::{admin, tasks},
-    host::{Cluster, SetConsent, address, oneid},
+    host::{Cluster, address, oneid},
     syncs::{outside, run, spec, sync_cluster},
 };
 
@@ -164,10 +164,7 @@ async fn only_a_stop_blocks_a_service_message_and_a_refusal_covers_only_its_medi
         assert_eq!(recipients(&cluster, &text), expected, "{text}");
     }
     // A program that names no source may be forwarding a STOP reply.
-    let engine = cluster.engine();
-    let forwarded = [address(3)];
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &forwarded, &[]);
-    opt_out.await.unwrap();
+    cluster.opt_out("main", &[address(3)]).await;
     let keys = json!({"purpose": "service", "content": {"text": "notice"}});
     cluster.finished(&cluster.deliver(keys).await).await;
     assert_eq!(recipients(&cluster, "notice"), [0, 1]);
@@ -291,10 +288,7 @@ async fn a_stop_by_sms_drops_a_service_task_but_not_one_for_operations() {
         let cluster = cluster_of(0, 4).await;
         cluster.channel("main", json!({"medium": "sms"})).await;
         refuse_contact(&cluster, Medium::Call).await;
-        let engine = cluster.engine();
-        let people = [oneid(1)];
-        let forwarded = engine.set_consent("", "main", Consent::OptedOut, &[], &people);
-        forwarded.await.unwrap();
+        cluster.opt_out_people("main", &[oneid(1)]).await;
         sleep(SETTLE).await;
         let task = json!({"assignee": "owner", "reason": "Call", "purpose": purpose});
         start(&cluster, json!({"steps": [{"task": task}]})).await;

@@ -9,11 +9,11 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::{Value as Json, json};
 use tagma_channels::ChannelError;
 use tagma_core::{ErrorKind, Value};
-use tagma_delivery::{Action, Consent, DeliveryState};
+use tagma_delivery::{Action, DeliveryState};
 use tokio::time::sleep;
 
 use crate::{
-    host::{Cluster, Faults, Reply, SetConsent, address, until},
+    host::{Cluster, Faults, Reply, address, until},
     sends::control,
 };
 
@@ -118,11 +118,7 @@ async fn an_unusual_share_of_removals_is_held_but_opt_outs_are_not() {
     let id = cluster.deliver(spec(None)).await;
     assert_eq!(cluster.finished(&id).await.sync.unwrap().added, 100);
     set_vip(&cluster, 0..60, false);
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedOut, &[address(99)], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &[address(99)]).await;
     let plan = cluster
         .engine()
         .plan_delivery("", &Cluster::spec(spec(None)))
@@ -197,11 +193,7 @@ async fn wecom_tags_are_synced_per_pair_within_the_rate_limit() {
         "kind": "wecom_tags", "settings": settings, "staff": "contacts.staff", "rate": rate,
     });
     cluster.channel("wecom", document).await;
-    cluster
-        .engine()
-        .set_consent("", "wecom", Consent::OptedOut, &[address(2)], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("wecom", &[address(2)]).await;
     let (mut spec, start) = (spec(None), cluster.now());
     spec["channel"] = json!("wecom");
     let id = cluster.deliver(spec).await;
@@ -267,9 +259,7 @@ async fn an_addition_is_not_repeated_after_an_opt_out() {
     cluster.service().script.push_back(Reply::Fail(busy));
     let id = cluster.deliver(spec(None)).await;
     until(|| cluster.view(&id).problem.contains("busy")).await;
-    let (engine, addresses) = (cluster.engine(), [address(1)]);
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
-    opt_out.await.unwrap();
+    cluster.opt_out("main", &[address(1)]).await;
     cluster.restart();
     cluster.finished(&id).await;
     let added = Vec::from_iter(
@@ -288,11 +278,7 @@ async fn a_set_that_was_synced_once_loses_a_member_who_opts_out() {
     let cluster = sync_cluster(0, 3).await;
     cluster.finished(&cluster.deliver(spec(None)).await).await;
     set_vip(&cluster, [1], false);
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedOut, &[address(0)], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &[address(0)]).await;
     until(|| outside(&cluster).len() < 3).await;
     assert_eq!(outside(&cluster), BTreeSet::from([address(1), address(2)]));
 }

@@ -3,13 +3,13 @@
 use serde_json::{Value as Json, json};
 use tagma_core::{ErrorKind, Value};
 use tagma_delivery::{
-    Consent, Result,
+    Result,
     campaign::{CampaignSpec, Trial, TrialInput},
 };
 
 use crate::{
     campaigns::{cluster_of, document, send},
-    host::{Cluster, SetConsent, address, oneid},
+    host::{Cluster, address, oneid},
 };
 
 const HOUR: i64 = 3_600_000_000;
@@ -143,9 +143,7 @@ async fn fallbacks_follow_their_rule_and_the_row_scope_applies() {
         let mobile = address(100 + number);
         cluster.people().set_text(number, "mobile", &mobile);
     }
-    let (engine, refusing) = (cluster.engine(), [address(101)]);
-    let consent = engine.set_consent("", "phone", Consent::OptedOut, &refusing, &[]);
-    consent.await.unwrap();
+    cluster.opt_out("phone", &[address(101)]).await;
     let mut step = send("a");
     step["send"]["channel"] = json!("phone");
     step["send"]["fallback"] = send("b")["send"].take();

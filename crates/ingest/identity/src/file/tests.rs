@@ -9,18 +9,11 @@ use tagma_core::{ErrorKind, LogIndex, OneId};
 
 use super::*;
 use crate::forest::{Evidence, ForestChange};
-use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
+use crate::key::KeyFingerprint;
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::IdentityMap;
 use crate::resolve::Placement;
-
-fn key() -> HashKey {
-    HashKey::from_bytes(&[5; 32]).expect("a key")
-}
-
-fn hash(value: u32) -> IdentifierHash {
-    key().hash(1, &value.to_le_bytes())
-}
+use crate::testing::{hash, key};
 
 /// A map of `people` people with two identifiers each, added in batches of 1,000. The first two
 /// people are merged.

@@ -8,13 +8,13 @@ use tagma_core::{ErrorKind, LogIndex, OneId, id::PeopleList};
 
 use super::*;
 use crate::forest::{Evidence, ForestChange};
-use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
+use crate::key::{IdentifierHash, KeyFingerprint};
 use crate::layer::{Layer, LayerBuilder, NewIdentifier};
 use crate::map::IdentityMap;
+use crate::testing::key;
 
 fn hash(value: u8) -> IdentifierHash {
-    let key = HashKey::from_bytes(&[5; 32]).expect("a key");
-    key.hash(1, &[value])
+    key().hash(1, &[value])
 }
 
 fn identifier(value: u8, origin: OneId) -> NewIdentifier {

@@ -9,16 +9,12 @@ use tagma_core::{ErrorKind, LogIndex, OneId};
 use super::*;
 use crate::file::{Checkpoint, write_checkpoint};
 use crate::forest::{Evidence, ForestChange};
-use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
+use crate::key::KeyFingerprint;
 use crate::layer::{Layer, LayerBuilder, NewIdentifier};
 use crate::resolve::Placement;
+use crate::testing::hash;
 
 const FINGERPRINT: KeyFingerprint = KeyFingerprint([3; 16]);
-
-fn hash(value: u32) -> IdentifierHash {
-    let key = HashKey::from_bytes(&[5; 32]).expect("a key");
-    key.hash(1, &value.to_le_bytes())
-}
 
 /// A layer that creates one person with each of `values`.
 fn layer(placement: &mut Placement, values: &[u32]) -> Arc<Layer> {

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use tagma_core::catalog::{Catalog, PendingUnmerge, PeopleList, ProducerId, Reresolution};
 use tagma_core::{ErrorKind, LogIndex, OneId};
 
-use super::tests::{four, hash, land, person, push};
+use super::tests::{four, land, push};
 use super::*;
 use crate::file::{Checkpoint, CheckpointFiles, write_checkpoint, write_purged_checkpoint};
 use crate::forest::{self, Evidence, ForestChange, FormerHolder, SharedValue, Suppression};
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::listed::{Entries, Meant};
 use crate::map::{self, IdentityMap};
+use crate::testing::{hash, person};
 
 fn of(ordinal: i64) -> Erasure {
     Erasure {

@@ -8,10 +8,11 @@ use tagma_core::{LogIndex, OneId};
 
 use super::{RowsLeft, merge, regroup, regroup_in_place};
 use crate::forest::ForestChange;
-use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
+use crate::key::{IdentifierHash, KeyFingerprint};
 use crate::layer::{Layer, LayerBuilder};
 use crate::map::IdentityMap;
 use crate::resolve::{RecordIdentifier, Records, Resolution, Resolver, Rules};
+use crate::testing::key;
 
 /// Number of distinct identifier values, all of one type.
 const VALUES: u8 = 9;
@@ -38,8 +39,7 @@ struct World {
 }
 
 fn hash(value: u8) -> IdentifierHash {
-    let key = HashKey::from_bytes(&[5; 32]).expect("a key");
-    key.hash(1, &[value])
+    key().hash(1, &[value])
 }
 
 fn column(ids: &BTreeSet<u8>) -> Vec<u8> {

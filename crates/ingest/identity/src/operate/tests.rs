@@ -6,19 +6,11 @@ use tagma_core::{ErrorKind, LogIndex, OneId};
 
 use super::*;
 use crate::forest::ForestChange;
-use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
+use crate::key::KeyFingerprint;
 use crate::layer::{Layer, LayerBuilder, NewIdentifier};
 use crate::map::IdentityMap;
 use crate::resolve::Placement;
-
-pub(super) fn hash(value: u32) -> IdentifierHash {
-    let key = HashKey::from_bytes(&[5; 32]).expect("a key");
-    key.hash(1, &value.to_le_bytes())
-}
-
-pub(super) fn person(ordinal: i64) -> OneId {
-    OneId::from_i64((1 << 32) + ordinal).expect("a OneID")
-}
+use crate::testing::{hash, person};
 
 pub(super) fn push(map: &mut IdentityMap, layer: Layer) {
     let layer = Layer::decode(&layer.encode()).expect("round trip");

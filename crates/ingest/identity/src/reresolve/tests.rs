@@ -10,11 +10,12 @@ use tagma_core::{LogIndex, OneId};
 
 use super::{Outcome, Past, PastRow, concerned, reresolve};
 use crate::forest::ForestChange;
-use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
+use crate::key::{IdentifierHash, KeyFingerprint};
 use crate::layer::{Layer, LayerBuilder};
 use crate::map::IdentityMap;
 use crate::operate;
 use crate::resolve::{RecordIdentifier, Records, Resolution, Resolver, Rules};
+use crate::testing::key;
 
 /// The number of distinct values of each identifier type.
 const VALUES: u8 = 6;
@@ -76,8 +77,7 @@ impl Said {
 }
 
 fn hash((kind, value): Identifier) -> IdentifierHash {
-    let key = HashKey::from_bytes(&[5; 32]).expect("a key");
-    key.hash(kind + 1, &[value])
+    key().hash(kind + 1, &[value])
 }
 
 /// An identity map with its rules, and the rows that it has resolved.

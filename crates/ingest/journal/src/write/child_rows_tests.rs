@@ -10,11 +10,7 @@ use bytes::Bytes;
 use tagma_cells::{columns::texts, from_ipc, to_ipc};
 use tagma_core::{
     LogIndex, RowSeq, ShardId, Term,
-    catalog::{
-        ApplyDocuments, Catalog, Command, CreateCluster, Entry, ProducerId, RELATED_TABLES_LEVEL,
-        RowCopies,
-    },
-    document::{Document, parse_documents},
+    catalog::{Catalog, ProducerId, RELATED_TABLES_LEVEL, RowCopies},
     id::{DETACHED, GUEST_SLOTS, WAITING, guest_shard},
     journal::decode_section,
     row_changes::{HiddenRows, IS_DELETION},
@@ -24,7 +20,8 @@ use tagma_identity::{HashKey, Rules, Suppression, operate};
 use super::*;
 use crate::{
     BatchContext, BuiltBatch, DueChildren, ErasedChildren, KeyMap, PlacementHints, Preparer,
-    RawWrite, RowValue, SingleRow, build_batch, parent_key_hashes,
+    RawWrite, build_batch, parent_key_hashes,
+    write::fixture::{self, request},
 };
 
 const DOCUMENTS: &str = "
@@ -76,19 +73,6 @@ struct Shop {
     chain: u64,
     lines: Vec<Line>,
     hidden: HiddenRows,
-}
-
-/// A request with a row for each `column=value column=value …`.
-fn request(table: &str, rows: &[&str]) -> RawWrite {
-    let cell = |pair: &str| match pair.split_once('=').expect("a pair") {
-        ("_deleted", _) => ("_deleted".to_owned(), RowValue::Bool(true)),
-        (name, value) => (name.to_owned(), RowValue::Text(value.to_owned())),
-    };
-    let rows = rows.iter();
-    RawWrite {
-        rows: Vec::from_iter(rows.map(|row| SingleRow(row.split(' ').map(cell).collect()))),
-        ..RawWrite::new(ProducerId(1), 1, 1, table.to_owned())
-    }
 }
 
 fn stream<const N: usize>(columns: [(&str, ArrayRef); N]) -> Bytes {
@@ -160,44 +144,10 @@ fn stored_lines(shard: ShardId, index: LogIndex, stream: &[u8]) -> Vec<Line> {
 
 impl Shop {
     fn new() -> Self {
-        let mut documents = ApplyDocuments {
-            chain: 1,
-            ..ApplyDocuments::default()
-        };
-        for document in parse_documents(DOCUMENTS, "test.yaml").expect("documents") {
-            match document {
-                Document::Identifier(spec) => documents.identifiers.push(spec.into_type(0, 1)),
-                Document::Table(table) => documents.tables.push(table),
-                _ => panic!("an identifier type or a table"),
-            }
-        }
-        let commands = [
-            Command::CreateCluster(CreateCluster {
-                cluster_id: "c".to_owned(),
-                shard_count: SHARDS,
-                key_fingerprint: "f".to_owned(),
-                zone: "UTC".to_owned(),
-                is_zone_chosen: false,
-            }),
-            Command::RaiseLevel {
-                level: RELATED_TABLES_LEVEL,
-            },
-            Command::Apply(Box::new(documents)),
-            Command::OpenProducer { name: "p".into() },
-        ];
-        let mut catalog = Catalog::default();
-        for (index, mut command) in (1..).zip(commands) {
-            if let Command::Apply(documents) = &mut command {
-                catalog.inherit(documents);
-            }
-            let entry = Entry {
-                stamp: 1,
-                request: None,
-                command,
-            };
-            let outcome = catalog.apply(LogIndex(index), Term(1), &entry);
-            assert!(!outcome.is_refusal(), "{outcome:?}");
-        }
+        let mut catalog = fixture::cluster(SHARDS, "UTC", RELATED_TABLES_LEVEL);
+        let mut documents = fixture::documents(DOCUMENTS);
+        catalog.inherit(&mut documents);
+        fixture::declare(&mut catalog, documents);
         let key = HashKey::from_bytes(&[3; 32]).expect("a key");
         let mut shop = Self {
             map: IdentityMap::empty(key.fingerprint()),

@@ -4,9 +4,8 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use arrow::array::{ArrayRef, AsArray, Int64Array, StringArray, TimestampMicrosecondArray};
 use tagma_core::{
-    LogIndex, OneId, RowSeq, ShardId, Term,
-    catalog::{ApplyDocuments, Command, CreateCluster, Entry, PRIVACY_LEVEL, ProducerId},
-    document::{Document, parse_documents},
+    OneId, RowSeq, ShardId, Term,
+    catalog::PRIVACY_LEVEL,
     journal::decode_section,
     row_changes::{RowSet, ScannedRows},
     time::MICROS_PER_DAY,
@@ -16,7 +15,8 @@ use tagma_identity::{Rules, operate};
 use super::*;
 use crate::{
     BatchContext, BuiltBatch, DeadRow, KeyMap, KeyMaps, KeyReader, PlannedSearch, Preparer,
-    RawWrite, ReplayedLetters, RowValue, SingleRow, StoredDeadLetter, build_batch,
+    RawWrite, ReplayedLetters, StoredDeadLetter, build_batch,
+    write::fixture::{self, request},
 };
 
 const DOCUMENTS: &str = "
@@ -95,57 +95,11 @@ impl Written {
     }
 }
 
-/// A request with a row for each `column=value column=value …`.
-fn request(table: &str, rows: &[&str]) -> RawWrite {
-    let cell = |pair: &str| match pair.split_once('=').expect("a pair") {
-        ("_deleted", _) => ("_deleted".to_owned(), RowValue::Bool(true)),
-        (name, value) => (name.to_owned(), RowValue::Text(value.to_owned())),
-    };
-    let rows = rows.iter();
-    RawWrite {
-        rows: Vec::from_iter(rows.map(|row| SingleRow(row.split(' ').map(cell).collect()))),
-        ..RawWrite::new(ProducerId(1), 1, 1, table.to_owned())
-    }
-}
-
 impl Cluster {
     /// Ann and Bob each have a member number and an email address.
     fn new() -> Self {
-        let mut documents = ApplyDocuments {
-            chain: 1,
-            ..ApplyDocuments::default()
-        };
-        for document in parse_documents(DOCUMENTS, "test.yaml").expect("documents") {
-            match document {
-                Document::Identifier(spec) => documents.identifiers.push(spec.into_type(0, 1)),
-                Document::Table(table) => documents.tables.push(table),
-                _ => panic!("an identifier type or a table"),
-            }
-        }
-        let commands = [
-            Command::CreateCluster(CreateCluster {
-                cluster_id: "c".to_owned(),
-                shard_count: 1,
-                key_fingerprint: "f".to_owned(),
-                zone: "Asia/Shanghai".to_owned(),
-                is_zone_chosen: false,
-            }),
-            Command::RaiseLevel {
-                level: PRIVACY_LEVEL,
-            },
-            Command::Apply(Box::new(documents)),
-            Command::OpenProducer { name: "p".into() },
-        ];
-        let mut catalog = Catalog::default();
-        for (index, command) in (1..).zip(commands) {
-            let entry = Entry {
-                stamp: 1,
-                request: None,
-                command,
-            };
-            let outcome = catalog.apply(LogIndex(index), Term(1), &entry);
-            assert!(!outcome.is_refusal(), "{outcome:?}");
-        }
+        let mut catalog = fixture::cluster(1, "Asia/Shanghai", PRIVACY_LEVEL);
+        fixture::declare(&mut catalog, fixture::documents(DOCUMENTS));
         let key = HashKey::from_bytes(&[3; 32]).expect("a key");
         let map = IdentityMap::empty(key.fingerprint());
         let mut cluster = Self {

@@ -12,7 +12,7 @@ use tagma_delivery::{
     },
 };
 
-use super::{oneid, term::Term};
+use super::{Cluster, oneid, term::Term};
 
 #[derive(Clone, Default)]
 pub(crate) struct ConsentTables {
@@ -116,6 +116,34 @@ impl SetConsent for Engine {
         };
         self.change_consent(author, channel, change, addresses, people)
             .await
+    }
+}
+
+impl Cluster {
+    /// Records refusals that a program reports.
+    pub(crate) async fn opt_out(&self, channel: &str, addresses: &[String]) -> ConsentCounts {
+        self.report(channel, Consent::OptedOut, addresses, &[])
+            .await
+    }
+
+    pub(crate) async fn opt_out_people(&self, channel: &str, people: &[OneId]) -> ConsentCounts {
+        self.report(channel, Consent::OptedOut, &[], people).await
+    }
+
+    pub(crate) async fn opt_in(&self, channel: &str, addresses: &[String]) -> ConsentCounts {
+        self.report(channel, Consent::OptedIn, addresses, &[]).await
+    }
+
+    async fn report(
+        &self,
+        channel: &str,
+        consent: Consent,
+        addresses: &[String],
+        people: &[OneId],
+    ) -> ConsentCounts {
+        let engine = self.engine();
+        let counts = engine.set_consent("", channel, consent, addresses, people);
+        counts.await.unwrap()
     }
 }
 

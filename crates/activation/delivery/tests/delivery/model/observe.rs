@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{OneId, Value};
-use tagma_delivery::task::{TaskQuery, TaskViewer};
+use tagma_delivery::task::TaskQuery;
 
 use super::{rules::Fact, world::World};
-use crate::host::Cluster;
+use crate::{erasure::admin, host::Cluster};
 
 /// Reads each row, message, task and change of a tag once.
 #[derive(Default)]
@@ -31,10 +31,6 @@ impl Observer {
             step: step.unwrap_or(0),
             what,
         };
-        let viewer = TaskViewer {
-            sees_all: true,
-            ..TaskViewer::default()
-        };
         let mut tasks = Vec::new();
         for completed in [false, true] {
             let query = TaskQuery {
@@ -42,7 +38,7 @@ impl Observer {
                 limit: 1_000,
                 ..TaskQuery::default()
             };
-            let listed = cluster.engine().list_tasks(&viewer, &query).await.unwrap();
+            let listed = cluster.engine().list_tasks(&admin(), &query).await.unwrap();
             tasks.extend(listed.tasks);
         }
         for task in tasks {

@@ -13,7 +13,7 @@ use tagma_fake_channels::{
 use super::doubles::{call_back, content, document, email_document, phone, post, real_cluster};
 use crate::{
     checks::summary,
-    host::{Cluster, SetConsent, address, oneid},
+    host::{Cluster, address, oneid},
 };
 
 /// Sends to everyone. Returns the delivery's ID and outcomes.
@@ -21,12 +21,6 @@ pub(super) async fn send(cluster: &Cluster, channel: &str, kind: &str) -> (Strin
     let spec = json!({"channel": channel, "content": content(kind)});
     let view = cluster.finished(&cluster.deliver(spec).await).await;
     (view.id.clone(), summary(&view))
-}
-
-async fn opt_in(cluster: &Cluster, channel: &str, addresses: &[String]) {
-    let engine = cluster.engine();
-    let opt_in = engine.set_consent("", channel, Consent::OptedIn, addresses, &[]);
-    opt_in.await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -41,7 +35,7 @@ async fn a_reply_applies_to_every_channel_of_its_medium_also_a_broken_or_later_o
     let plain = || document("aliyun_sms", &server);
     for name in ["main", "second", "broken"] {
         cluster.channel(name, plain()).await;
-        opt_in(&cluster, name, &[phone(1)]).await;
+        cluster.opt_in(name, &[phone(1)]).await;
     }
     cluster
         .channel("broken", with("access_key_id", "env:MISSING"))
@@ -57,7 +51,7 @@ async fn a_reply_applies_to_every_channel_of_its_medium_also_a_broken_or_later_o
     }
 
     // So does an opt-in.
-    opt_in(&cluster, "later", &[phone(1)]).await;
+    cluster.opt_in("later", &[phone(1)]).await;
     cluster.restart();
     assert_eq!(sent("second").await.1, "accepted 3");
     let (id, outcomes) = sent("later").await;
@@ -104,7 +98,9 @@ async fn bounces_and_complaints_suppress_an_address_until_that_is_lifted() {
     assert_eq!(send(&cluster, "second", "email").await.1, suppressed);
 
     // Loading opt-ins again lifts nothing.
-    opt_in(&cluster, "main", &Vec::from_iter((0..6).map(address))).await;
+    cluster
+        .opt_in("main", &Vec::from_iter((0..6).map(address)))
+        .await;
     assert_eq!(send(&cluster, "main", "email").await.1, suppressed);
     let engine = cluster.engine();
     let of_address = engine.address_consent("main", "P1@example.org").await;
@@ -169,7 +165,7 @@ async fn two_accounts_can_have_one_mail_server_and_user_name() {
     assert_eq!(sent("main").await, "skipped/opted_out 1");
     // The opt-out covers the medium, and the suppression only the account.
     assert_eq!(sent("foreign").await, "skipped/opted_out 1");
-    opt_in(&cluster, "main", &[address(0)]).await;
+    cluster.opt_in("main", &[address(0)]).await;
     assert_eq!(sent("main").await, "skipped/opted_out 1");
     assert_eq!(sent("foreign").await, "accepted 1");
 }

@@ -15,7 +15,7 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value as Json, json};
 use tagma_channels::{Callback, Mode};
 use tagma_core::Value;
-use tagma_delivery::{Consent, DeliveryState};
+use tagma_delivery::DeliveryState;
 use tagma_fake_channels::{
     Fault, Server, Service,
     ads::{MetaAds, OceanEngine, TencentAds},
@@ -34,7 +34,7 @@ use super::{
 };
 use crate::{
     checks::summary,
-    host::{Cluster, SetConsent, address},
+    host::{Cluster, address},
 };
 
 const DAYS: u32 = 30;
@@ -171,9 +171,7 @@ impl Month<'_> {
             let channel = self.callback_channel.as_ref().map_or("main", |_| "other");
             call_back(cluster, channel, &request).await;
         } else {
-            let (engine, addresses) = (cluster.engine(), [address]);
-            let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
-            opt_out.await.unwrap();
+            cluster.opt_out("main", &[address]).await;
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use tagma_delivery::{Action, Consent, DeliveryState};
+use tagma_delivery::{Action, DeliveryState};
 use tagma_fake_channels::{
     Fault, Server,
     wecom::{CORP_ID, Wecom},
@@ -13,7 +13,7 @@ use super::doubles::{call_back, document, real_cluster, sealed};
 use crate::{
     campaigns,
     checks::summary,
-    host::{Cluster, SetConsent, oneid, until},
+    host::{Cluster, oneid, until},
     sends::control,
 };
 
@@ -104,11 +104,7 @@ async fn an_opt_out_replaces_a_waiting_task_by_one_for_its_other_customers() {
     let (cluster, server) = corporation().await;
     let id = cluster.deliver(json!({})).await;
     assert_eq!(summary(&cluster.finished(&id).await), "awaiting_staff 4");
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedOut, &["wm0".to_owned()], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &["wm0".to_owned()]).await;
     until(|| server.state().tasks.len() == 3).await;
     let outcomes = summary(&cluster.finished(&id).await);
     assert!(outcomes.contains("skipped/opted_out 1"), "{outcomes}");

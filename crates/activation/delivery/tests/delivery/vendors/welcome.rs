@@ -3,17 +3,13 @@
 use std::time::Duration;
 
 use serde_json::json;
-use tagma_delivery::Consent;
 use tagma_fake_channels::{
     Fault, Response, Server,
     wecom::{CORP_ID, Wecom},
 };
 
 use super::doubles::{call_back, document, real_cluster, sealed};
-use crate::{
-    checks::summary,
-    host::{Cluster, SetConsent},
-};
+use crate::{checks::summary, host::Cluster};
 
 const CALL: &str = "/externalcontact/send_welcome_msg";
 
@@ -58,10 +54,7 @@ async fn only_a_consenting_customer_with_a_valid_code_is_greeted_and_only_once()
         .state()
         .welcomes
         .insert("wm2".to_owned(), by_another_app);
-    let engine = cluster.engine();
-    let addresses = ["wm3".to_owned()];
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
-    opt_out.await.unwrap();
+    cluster.opt_out("main", &["wm3".to_owned()]).await;
     assert_eq!(
         outcomes_of_send(&cluster).await,
         "accepted 1, failed/already_chatting 1, failed/no_welcome_code 1, skipped/opted_out 1"

@@ -4,10 +4,7 @@ use proptest::prelude::*;
 use tagma_core::ErrorKind;
 
 use super::*;
-
-fn person(ordinal: i64) -> OneId {
-    OneId::from_i64((1 << 32) + ordinal).expect("a OneID")
-}
+use crate::testing::person;
 
 fn decided(loser: i64, survivor: i64) -> ForestChange {
     ForestChange::Decided {

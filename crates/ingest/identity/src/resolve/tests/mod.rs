@@ -14,15 +14,12 @@ use tagma_core::OneId;
 use tagma_core::schema::{IdentifierType, LimitWindow, Name, Normalizer, PersonLimit};
 
 use super::*;
-use crate::key::{HashKey, KeyFingerprint};
+use crate::key::KeyFingerprint;
 use crate::map::IdentityMap;
+use crate::testing::key;
 
 /// Type number and value.
 type Id = (u16, u32);
-
-fn key() -> HashKey {
-    HashKey::from_bytes(&[5; 32]).expect("a key")
-}
 
 /// Value `value` of a type whose priority is its number.
 fn identifier((type_number, value): Id) -> RecordIdentifier {
