@@ -30,8 +30,8 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Encrypts secrets with ChaCha20-Poly1305. A ciphertext is the base64 of a random nonce of 12
-/// bytes, the encrypted secret and a tag of 16 bytes.
+/// Encrypts secrets with ChaCha20-Poly1305. A ciphertext is a random nonce of 12 bytes, the
+/// encrypted data and a tag of 16 bytes.
 pub struct SecretCipher(LessSafeKey);
 
 impl SecretCipher {
@@ -41,27 +41,34 @@ impl SecretCipher {
         Self(LessSafeKey::new(key))
     }
 
-    /// Encrypts `secret`, so that it can be decrypted only with the same `context`.
+    /// Encrypts `secret` as base64, so that it can be decrypted only with the same `context`.
     pub fn encrypt(&self, secret: &Secret, context: &str) -> String {
-        let nonce: [u8; NONCE_LEN] = rand::random();
-        let mut bytes = secret.expose().as_bytes().to_vec();
-        self.0
-            .seal_in_place_append_tag(
-                Nonce::assume_unique_for_key(nonce),
-                Aad::from(context),
-                &mut bytes,
-            )
-            .expect("a secret is far below the cipher's size limit");
-        STANDARD_NO_PAD.encode([&nonce[..], &bytes[..]].concat())
+        STANDARD_NO_PAD.encode(self.seal(secret.expose().into(), context))
     }
 
     /// The secret, or `None` if the key, the context or the ciphertext has changed.
     pub fn decrypt(&self, ciphertext: &str, context: &str) -> Option<Secret> {
-        let mut bytes = STANDARD_NO_PAD.decode(ciphertext).ok()?;
-        let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+        let mut sealed = STANDARD_NO_PAD.decode(ciphertext).ok()?;
+        let plain = self.open(&mut sealed, context)?;
+        str::from_utf8(plain).ok().map(Secret::new)
+    }
+
+    /// As [`Self::encrypt`], from bytes to bytes.
+    pub fn seal(&self, mut bytes: Vec<u8>, context: &str) -> Vec<u8> {
+        let random: [u8; NONCE_LEN] = rand::random();
+        let nonce = Nonce::assume_unique_for_key(random);
+        self.0
+            .seal_in_place_append_tag(nonce, Aad::from(context), &mut bytes)
+            .expect("the data is far below the cipher's size limit");
+        [&random[..], &bytes[..]].concat()
+    }
+
+    /// The inverse of [`Self::seal`], in place. `None` as for [`Self::decrypt`].
+    pub fn open<'a>(&self, sealed: &'a mut [u8], context: &str) -> Option<&'a [u8]> {
+        let (nonce, rest) = sealed.split_first_chunk_mut::<NONCE_LEN>()?;
         let nonce = Nonce::assume_unique_for_key(*nonce);
         let plain = self.0.open_in_place(nonce, Aad::from(context), rest).ok()?;
-        std::str::from_utf8(plain).ok().map(Secret::new)
+        Some(plain)
     }
 }
 

@@ -41,5 +41,5 @@ pub use self::map::{Attached, IdentityMap, Origin, utc_day};
 pub use self::normalize::{HashedForm, NORMALIZE_VERSION, Normalized, TypeRule, normalize};
 pub use self::resolve::{
     CreationOrder, DropReason, Dropped, Merge, Placement, RecordIdentifier, Records, Rejection,
-    Resolution, Resolved, Resolver, RuleCounts, Rules,
+    Resolution, Resolved, Resolver, Rules,
 };

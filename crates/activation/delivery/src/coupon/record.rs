@@ -12,8 +12,8 @@
 use std::{collections::BTreeMap, num::NonZeroU32};
 
 use bytes::Bytes;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
+use tagma_channels::SecretCipher;
 use tagma_core::{
     Message,
     catalog::{Expected, ObjectRef, Record, RecordChange},
@@ -141,11 +141,8 @@ impl StoredPool {
     pub(super) async fn codes(&self, host: &dyn Host, upload: usize) -> Result<Vec<String>> {
         let corrupt = || Error::corrupt("cannot decrypt coupon codes: check the secret key");
         let mut bytes = host.get(self.object(2 * upload)?).await?.to_vec();
-        let (nonce, sealed) = bytes.split_at_mut_checked(NONCE_LEN).ok_or_else(corrupt)?;
-        let nonce = Nonce::try_assume_unique_for_key(nonce).map_err(|_| corrupt())?;
-        let key = self.pool.seal_key(host);
-        let text = key.open_in_place(nonce, Aad::empty(), sealed);
-        let text = str::from_utf8(text.map_err(|_| corrupt())?).map_err(|_| corrupt())?;
+        let text = self.pool.cipher(host).open(&mut bytes, "");
+        let text = str::from_utf8(text.ok_or_else(corrupt)?).map_err(|_| corrupt())?;
         Ok(text.split('\n').map(str::to_owned).collect())
     }
 
@@ -156,22 +153,13 @@ impl StoredPool {
 }
 
 impl Pool {
-    fn seal_key(&self, host: &dyn Host) -> LessSafeKey {
-        let key = host.keyed_hash("delivery.coupon.seal", self.id.as_bytes());
-        LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &key).expect("the key has 32 bytes"))
+    fn cipher(&self, host: &dyn Host) -> SecretCipher {
+        SecretCipher::new(&host.keyed_hash("delivery.coupon.seal", self.id.as_bytes()))
     }
 
     pub(super) fn seal(&self, host: &dyn Host, codes: &[&str]) -> Bytes {
-        let nonce: [u8; NONCE_LEN] = rand::random();
-        let mut sealed = codes.join("\n").into_bytes();
-        self.seal_key(host)
-            .seal_in_place_append_tag(
-                Nonce::assume_unique_for_key(nonce),
-                Aad::empty(),
-                &mut sealed,
-            )
-            .expect("an upload is far smaller than the cipher's limit");
-        [&nonce[..], &sealed].concat().into()
+        let text = codes.join("\n");
+        self.cipher(host).seal(text.into_bytes(), "").into()
     }
 
     /// The validity of each upload now.

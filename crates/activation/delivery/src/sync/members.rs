@@ -8,9 +8,8 @@
 use std::sync::Arc;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
-use tagma_channels::Member;
+use tagma_channels::{Member, SecretCipher};
 use tagma_core::{LogIndex, catalog::Record, outbound::DeliveryPurpose};
 
 use crate::{
@@ -49,7 +48,7 @@ impl StoredMember {
 /// The members of one outside set.
 pub(crate) struct Members {
     pub(super) log: KeyLog<StoredMember>,
-    key: LessSafeKey,
+    cipher: SecretCipher,
     digest_key: [u8; 32],
     pub(super) target: Target,
     target_writer: RecordWriter,
@@ -105,12 +104,11 @@ impl Members {
     ) -> Result<Self> {
         let log = KeyLog::load_record(host, format!("{MEMBERS_PREFIX}{set}"), record).await?;
         let key = host.keyed_hash("delivery.seal", set.as_bytes());
-        let key = UnboundKey::new(&CHACHA20_POLY1305, &key).expect("the key has 32 bytes");
         let target_key = format!("set-id/{set}");
         let record = host.record(&target_key);
         Ok(Self {
             log,
-            key: LessSafeKey::new(key),
+            cipher: SecretCipher::new(&key),
             digest_key: host.keyed_hash("delivery.values", set.as_bytes()),
             target: record
                 .as_ref()
@@ -144,16 +142,8 @@ impl Members {
     }
 
     pub(super) fn seal(&self, member: &Member) -> String {
-        let nonce: [u8; NONCE_LEN] = rand::random();
-        let mut bytes = codec::encode(&(member.oneid, &member.address, &member.staff)).to_vec();
-        self.key
-            .seal_in_place_append_tag(
-                Nonce::assume_unique_for_key(nonce),
-                Aad::empty(),
-                &mut bytes,
-            )
-            .expect("an address is far below the cipher's size limit");
-        STANDARD_NO_PAD.encode([&nonce[..], &bytes[..]].concat()) + &self.digest(member)
+        let bytes = codec::encode(&(member.oneid, &member.address, &member.staff)).to_vec();
+        STANDARD_NO_PAD.encode(self.cipher.seal(bytes, "")) + &self.digest(member)
     }
 
     /// Changes with a member's person and tags. Empty if it has no tags.
@@ -171,9 +161,7 @@ impl Members {
     pub(super) fn unseal(&self, sealed: &str) -> Result<Member> {
         let open = || {
             let mut bytes = STANDARD_NO_PAD.decode(sealed.split('.').next()?).ok()?;
-            let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
-            let nonce = Nonce::assume_unique_for_key(*nonce);
-            let plain = self.key.open_in_place(nonce, Aad::empty(), rest).ok()?;
+            let plain = self.cipher.open(&mut bytes, "")?;
             let (oneid, address, staff) = tagma_core::msgpack::from_slice(plain).ok()?;
             Some(Member {
                 oneid,

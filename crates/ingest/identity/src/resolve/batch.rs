@@ -6,13 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tagma_core::{LogIndex, OneId};
+use tagma_core::{LogIndex, OneId, catalog::RuleCounts};
 
 use super::created::Created;
 use super::limit_cache::IdentifierLimitCache;
 use super::{
     CreationOrder, DropReason, Dropped, Error, Merge, Placement, RecordIdentifier, Records,
-    Rejection, Resolution, Resolved, RuleCounts, Rules,
+    Rejection, Resolution, Resolved, Rules,
 };
 use crate::forest::{Forest, ForestChange, SharedValue};
 use crate::key::IdentifierHash;

@@ -22,9 +22,7 @@ pub use self::creation_order::CreationOrder;
 pub use self::error::Error;
 pub use self::placement::Placement;
 pub use self::record::{RecordIdentifier, Records};
-pub use self::resolution::{
-    DropReason, Dropped, Merge, Rejection, Resolution, Resolved, RuleCounts,
-};
+pub use self::resolution::{DropReason, Dropped, Merge, Rejection, Resolution, Resolved};
 pub use self::resolver::Resolver;
 pub use self::rules::Rules;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{Diagnostic, Message, OneId, ToMessage};
+use tagma_core::{Diagnostic, Message, OneId, ToMessage, catalog::RuleCounts};
 
 use crate::key::IdentifierHash;
 use crate::layer::Layer;
@@ -137,23 +137,6 @@ impl DropReason {
             Self::Barred => "barred",
         }
     }
-}
-
-/// How often each rule applied in a batch.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct RuleCounts {
-    /// People merged away.
-    pub merged: u64,
-    /// Identifiers left out by a limit.
-    pub limit: u64,
-    /// Identifiers left out by uniqueness.
-    pub unique: u64,
-    /// Identifiers dropped because a merge would have been too large.
-    pub guard: u64,
-    /// Identifiers left out because they are in quarantine.
-    pub quarantined: u64,
-    /// Records that would have merged two separated people.
-    pub barred: u64,
 }
 
 /// A resolved batch.

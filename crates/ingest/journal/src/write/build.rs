@@ -186,7 +186,7 @@ pub fn build_batch(
     let sections = batch.finish(&created, &absorbed).map_err(internal)?;
     let decided = resolved.merges.iter().filter(|merge| !merge.landed);
     let decided = PeopleList::new(decided.map(|merge| merge.loser));
-    let rules = rule_counts(&resolved);
+    let rules = resolved.counts;
     let layer = (!resolved.layer.is_empty()).then(|| Arc::new(resolved.layer));
     let built = BuiltBatch {
         changes_rows: !changes.is_empty(),
@@ -353,18 +353,6 @@ fn table_rows(writes: &[PreparedWrite], requests: &[BatchRequest]) -> Vec<TableR
             has_deletions,
         })
         .collect()
-}
-
-fn rule_counts(resolved: &Resolved) -> RuleCounts {
-    let counts = resolved.counts;
-    RuleCounts {
-        merged: counts.merged,
-        limit: counts.limit,
-        unique: counts.unique,
-        guard: counts.guard,
-        quarantined: counts.quarantined,
-        barred: counts.barred,
-    }
 }
 
 /// New people as ranges, ascending by shard.

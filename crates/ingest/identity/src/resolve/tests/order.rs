@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
+use tagma_core::catalog::RuleCounts;
 
 use super::oracle::Oracle;
 use super::world::{Step, World};

@@ -3,7 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{LogIndex, OneId, catalog::Catalog};
+use tagma_core::{
+    LogIndex, OneId,
+    catalog::{Catalog, RuleCounts},
+};
 use tempfile::TempDir;
 
 use super::oracle::{Oracle, TypeSpec};
@@ -253,7 +256,7 @@ impl<'a> World<'a> {
             };
             self.rows.push(origin);
         }
-        self.add(resolved.counts);
+        self.counts.add(&resolved.counts);
         assert_eq!(resolved.counts.merged, resolved.merges.len() as u64);
     }
 
@@ -329,15 +332,6 @@ impl<'a> World<'a> {
             let before = self.before();
             self.stage(layer, before);
         }
-    }
-
-    fn add(&mut self, more: RuleCounts) {
-        self.counts.merged += more.merged;
-        self.counts.limit += more.limit;
-        self.counts.unique += more.unique;
-        self.counts.guard += more.guard;
-        self.counts.quarantined += more.quarantined;
-        self.counts.barred += more.barred;
     }
 
     /// Purges the map, and continues from that checkpoint alone.
