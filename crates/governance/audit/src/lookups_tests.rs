@@ -1,13 +1,13 @@
 //! The records that combine a caller's lookups.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::ops::Range;
 
 use tagma_core::{OneId, ShardId};
 use tagma_store::Store;
 use tempfile::TempDir;
 
 use super::*;
-use crate::lookups::RECORD_PEOPLE_MAX;
+use crate::{lookups::RECORD_PEOPLE_MAX, tests::event};
 
 fn start(directory: &TempDir) -> AuditLog {
     let store = Store::open_local(directory.path()).expect("a store");
@@ -17,14 +17,9 @@ fn start(directory: &TempDir) -> AuditLog {
 fn look_up(log: &AuditLog, actor: &str, ordinals: Range<u32>, tag: &str) {
     let shard = ShardId::new(1).expect("a shard");
     let event = AuditEvent {
-        actor: actor.to_owned(),
-        token_id: None,
-        address: None,
         request_id: format!("from-{}", ordinals.start),
         action: "ProfileService/Lookup".to_owned(),
-        category: Category::View,
-        outcome: "ok".to_owned(),
-        details: BTreeMap::new(),
+        ..event(actor, 0)
     };
     let lookup = Lookup {
         people: &Vec::from_iter(ordinals.map(|ordinal| OneId::new(shard, ordinal))),

@@ -90,7 +90,7 @@ impl Fixture {
     }
 }
 
-fn event(actor: &str, n: u64) -> AuditEvent {
+pub(crate) fn event(actor: &str, n: u64) -> AuditEvent {
     AuditEvent {
         actor: actor.to_owned(),
         token_id: None,

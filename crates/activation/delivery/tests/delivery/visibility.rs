@@ -13,13 +13,13 @@ use tagma_core::{
     sql_summary::{SqlSummaries, SqlSummary},
 };
 use tagma_delivery::{
-    Consent, Outcome, TestSend,
+    Outcome, TestSend,
     visibility::{OutcomeLabels, SourceInputs, SourceSpec},
 };
 
 use crate::{
     campaigns::{cluster_of, start},
-    host::{Cluster, SetConsent, address},
+    host::{Cluster, address},
 };
 
 const INTERNAL: Label = Label::of(Sensitivity::Internal);
@@ -209,11 +209,7 @@ async fn earlier_rows_get_the_label_of_their_campaign_or_else_the_highest() {
 async fn a_concealed_test_send_has_one_result_and_skips_an_opted_out_address() {
     let cluster = cluster_of(0, 1).await;
     let (engine, spec) = (cluster.engine(), Cluster::spec(json!({})));
-    let opted_out = [address(8)];
-    engine
-        .set_consent("", "main", Consent::OptedOut, &opted_out, &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &[address(8)]).await;
     for number in [8, 9] {
         let test = TestSend {
             address: address(number),
