@@ -1,9 +1,12 @@
 //! Parquet, Excel and JSON files, from the command line to SQL.
 
-use std::fs;
+use std::{fs, sync::Arc};
 
 use anyhow::{Context, Result};
-use arrow::datatypes::{DataType, Field, Schema};
+use arrow::{
+    datatypes::{DataType, Field, Schema},
+    json::ReaderBuilder,
+};
 use parquet::arrow::ArrowWriter;
 use serde_json::{Value, json};
 use tagma_tests::harness::Server;
@@ -20,6 +23,7 @@ fn values_of_every_format_reach_sql_unchanged() -> Result<()> {
     let server = Server::start_with(&["--timezone", "Asia/Shanghai"])?;
     spark_directory(&server)?;
     workbook(&server)?;
+    nested_types(&server)?;
     json_maps(&server)
 }
 
@@ -92,6 +96,59 @@ fn json_maps(server: &Server) -> Result<()> {
         json!([{"tea": 5, "x": 1, "y": 4}])
     );
     Ok(())
+}
+
+/// The table starts without types, as an earlier release created it.
+fn nested_types(server: &Server) -> Result<()> {
+    let client = server.client();
+    let spark = |query: &str| format!("SET dialect = spark; SELECT {query} AS v FROM likes");
+    let most_tea = spark("max(views['tea'])");
+    let (words, cast) = (
+        spark("max(views['word'])"),
+        spark("max(CAST(views['tea'] AS INT))"),
+    );
+    write(
+        server,
+        "old.csv",
+        b"id,views,items\na,\"{\"\"tea\"\":9}\",[]\n",
+    )?;
+    load(server, "old.csv", "likes", &[])?;
+    assert_eq!(client.rows(&words)?, json!([{"v": null}]));
+    assert_eq!(client.rows(&cast)?, json!([{"v": 9}]));
+
+    // The second file's struct has another field.
+    for field in ["qty", "price"] {
+        let (key, number) = (
+            Field::new("key", DataType::Utf8, false),
+            Field::new(field, DataType::Int32, true),
+        );
+        let schema = Arc::new(Schema::new(vec![
+            Field::new("id", DataType::Utf8, true),
+            Field::new_map("views", "entries", key, number.clone(), false, true),
+            Field::new_list("items", Field::new_struct("item", vec![number], true), true),
+        ]));
+        let row = json!({"id": field, "views": {"tea": 100}, "items": [{field: 20}]}).to_string();
+        let mut rows = ReaderBuilder::new(schema.clone()).build(row.as_bytes())?;
+        let mut file = ArrowWriter::try_new(Vec::new(), schema, None)?;
+        file.write(&rows.next().context("no row")??)?;
+        write(server, "likes.parquet", &file.into_inner()?)?;
+        load(server, "likes.parquet", "likes", &[])?;
+    }
+    assert_eq!(client.rows(&most_tea)?, json!([{"v": 100}]));
+    let both = spark("sum(items[0].qty) + sum(items[0].price)");
+    assert_eq!(client.rows(&both)?, json!([{"v": 40}]));
+    let as_json = spark("min(get_json_object(views, '$.tea'))");
+    for query in [as_json.as_str(), "SELECT min(views['tea']) AS v FROM likes"] {
+        assert_eq!(client.rows(query)?, json!([{"v": "100"}]));
+    }
+
+    write(
+        server,
+        "odd.csv",
+        b"id,views,items\nb,\"{\"\"tea\"\":1.5}\",[]\n",
+    )?;
+    load(server, "odd.csv", "likes", &[])?;
+    client.fails_with(&["sql", &most_tea], "is not of type map<string,bigint>")
 }
 
 fn write(server: &Server, name: &str, bytes: &[u8]) -> Result<()> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     LogIndex, OneId,
     catalog::{ChangeKind, DefinitionKind, DefinitionRef},
-    schema::{ColumnType, Name, NewColumn, Sensitivity},
+    schema::{ColumnType, Name, NestedType, NewColumn, Sensitivity},
 };
 use tagma_insight::DistinctiveValues;
 use tagma_proto::{
@@ -106,7 +106,16 @@ async fn widen_column(
     let name = parse_name(&request.table)?;
     let column = parse_name(&request.column)?;
     let scale = u8::try_from(request.scale).unwrap_or(u8::MAX);
-    let widened = service.widen_column(&name, &column, scale).await;
+    let widened = match NestedType::named(&request.nested_type) {
+        Some(found) => service.widen_nested_type(&name, &column, &found).await,
+        None if request.nested_type.is_empty() => service.widen_column(&name, &column, scale).await,
+        None => {
+            return Err(invalid(format!(
+                "unsupported type `{}`",
+                request.nested_type
+            )));
+        }
+    };
     let (declared, warnings) = widened.map_err(status)?;
     let table = Some(table(&declared));
     Ok(WidenColumnResponse { table, warnings })
@@ -443,8 +452,10 @@ fn table(declared: &DeclaredTable) -> Table {
         let level = table.declared_sensitivity(&column.name);
         let raised = declared.raised.declared_sensitivity(&column.name);
         let raised = raised.filter(|_| raised != level);
+        let nested = table.nested_types.get(&column.name);
         Column {
             name: column.name.to_string(),
+            nested_type: nested.map(ToString::to_string).unwrap_or_default(),
             r#type: column.column_type.to_string(),
             first_type: first.map(ToString::to_string).unwrap_or_default(),
             pattern: table

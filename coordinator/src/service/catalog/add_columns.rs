@@ -6,8 +6,8 @@ use tagma_core::{
     catalog::{ApplyDocuments, Catalog, RequestId, SAFE_DEFAULTS_LEVEL},
     message,
     schema::{
-        AddColumnError, CLEAR_COLUMN, ColumnType, Name, NewColumn, TableKind, TableSchema,
-        TagDefinition,
+        AddColumnError, CLEAR_COLUMN, ColumnType, Name, NestedType, NewColumn, TableKind,
+        TableSchema, TagDefinition,
     },
 };
 
@@ -73,6 +73,31 @@ impl CatalogService {
             declared,
             warnings.into_iter().map(|warning| warning.text).collect(),
         ))
+    }
+
+    /// Gives a text column a nested type that also holds `found`. It has no warnings.
+    ///
+    /// # Errors
+    /// NotFound; Invalid if there is no such type, or it would break a tag; those of the sequencer.
+    pub(crate) async fn widen_nested_type(
+        &self,
+        table: &Name,
+        column: &Name,
+        found: &NestedType,
+    ) -> Result<(DeclaredTable, Vec<String>)> {
+        let widen = |current: &TableSchema| {
+            let known = current.nested_types.get(column).unwrap_or(found);
+            let stored = current.column(column.as_str()).map(|own| own.column_type);
+            let (Some(merged), Some(ColumnType::Text)) = (known.merged(found), stored) else {
+                let message = format!("the type of `{column}` cannot be widened to {found}");
+                return Err(Error::new(ErrorKind::Invalid, message));
+            };
+            let mut wider = current.clone();
+            wider.nested_types.insert(column.clone(), merged);
+            Ok(wider)
+        };
+        let (declared, _) = self.change_table(table, &widen, "the type").await?;
+        Ok((declared, Vec::new()))
     }
 
     /// Widens the columns that have too few decimal places for the text values in `write.rows`. The

@@ -17,7 +17,7 @@ use crate::{
     schema::{ARRIVAL, Derivation, Name, TableSchema},
     segment::{BindError, Scope, nearest},
     sql_summary::SqlSummary,
-    sql_text::string_literal,
+    sql_text::{SqlDialect, string_literal},
 };
 
 const DECLARATION: &str = "SET VIEW ";
@@ -65,8 +65,13 @@ pub fn declare_guest_views(
     for name in &summary.tables {
         let table = scope.table(name.as_str());
         if let Some(table) = table.filter(|table| has_guests(table, scope)) {
-            let view = declaration(name, &table_with_guests(&table));
-            expanded.sql.insert_str(0, &view);
+            let mut view = table_with_guests(&table);
+            // Only Spark SQL reads nested types, and it quotes names with backticks.
+            if !table.nested_types.is_empty() && SqlDialect::split(sql).0 == Some(SqlDialect::Spark)
+            {
+                view = SqlDialect::Spark.declare(&view.replace('"', "`"));
+            }
+            expanded.sql.insert_str(0, &declaration(name, &view));
         }
     }
     Ok(expanded)

@@ -1,5 +1,7 @@
 //! From a query's syntax tree to a plan.
 
+mod nested_columns;
+
 use std::collections::BTreeSet;
 
 use datafusion::common::tree_node::TreeNodeRecursion;
@@ -44,6 +46,9 @@ pub(crate) async fn written_plan_in(
     let spark = mark_spark_operands(&mut query).map_err(invalid)?;
     let with_sorts = spark.reads_input_order.then(|| keeping_sorts(state));
     let state = with_sorts.as_deref().unwrap_or(state);
+    if spark.has_select {
+        nested_columns::rewrite(state, &mut query).map_err(invalid)?;
+    }
     resolve_using(&mut query, false, &|probe| columns_of(state, probe)).map_err(invalid)?;
     if spark.has_select {
         // Each of the two can need the other to plan a subquery.

@@ -156,6 +156,10 @@ impl ApplyDocuments {
         let mut hashed_forms = types.filter_map(|declared| declared.hash_of.as_ref());
         if hashed_forms.any(|form| form.confirmed)
             || self.tables.iter().any(|table| !table.required.is_empty())
+            || self
+                .tables
+                .iter()
+                .any(|table| !table.nested_types.is_empty())
         {
             return SAFE_DEFAULTS_LEVEL;
         }

@@ -205,6 +205,7 @@ fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
     table.sensitivity.retain(|(name, _)| name != column);
     table.display_names.remove(column);
     table.widen.remove(column);
+    table.nested_types.remove(column);
     table.required.retain(|name| name != column);
     table.row_key_omits.retain(|name| name != column);
     if let Some(guests) = &mut table.guests {

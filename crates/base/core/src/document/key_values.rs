@@ -128,10 +128,11 @@ impl Definition for TableSchema {
             next_file,
             required,
             row_key_omits: _,
+            nested_types: _,
         } = self;
         let columns = self
             .declared_columns()
-            .map(|column| format!("{}: {}", column.name, column.column_type));
+            .map(|column| format!("{}: {}", column.name, self.type_name(column)));
         let identifiers = identifiers
             .iter()
             .map(|(name, column)| format!("{name}: {column}"));

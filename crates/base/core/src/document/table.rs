@@ -1,5 +1,7 @@
 //! `table:` documents.
 
+use std::collections::BTreeMap;
+
 use super::{
     column_notes::{display_names, labels, patterns, sensitivity},
     fields::Fields,
@@ -10,7 +12,7 @@ use crate::{
     message,
     schema::{
         CLEAR_COLUMN, Column, ColumnType, DateOrder, DecimalMark, HIDDEN_COLUMNS, KeyScope, MaxAge,
-        Name, TableKind, TableSchema,
+        Name, NestedType, TableKind, TableSchema,
     },
     segment::nearest,
 };
@@ -31,7 +33,7 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
         Some(parent) => Some(parent.kind(fields)),
         None => kind(fields),
     };
-    let mut columns = columns(fields);
+    let (mut columns, nested_types) = columns(fields);
     if let Some(parent) = &parent {
         parent.check_columns(fields, &mut columns);
     }
@@ -103,6 +105,7 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
         guests,
         next_file,
         required,
+        nested_types,
         ..TableSchema::new(name?, kind?)
     };
     if let Some(parent) = &parent {
@@ -153,10 +156,15 @@ fn kind(fields: &mut Fields<'_>) -> Option<TableKind> {
     kind
 }
 
-fn columns(fields: &mut Fields<'_>) -> Vec<(Column, u32)> {
+fn columns(fields: &mut Fields<'_>) -> (Vec<(Column, u32)>, BTreeMap<Name, NestedType>) {
+    let mut nested_types = BTreeMap::new();
     let mut columns: Vec<(Column, u32)> = Vec::new();
     for (name, type_text, line) in fields.map("columns").unwrap_or_default() {
-        let column_type = fields.column_type(&type_text, line);
+        let nested = NestedType::named(&type_text);
+        let column_type = match nested {
+            Some(_) => Some(ColumnType::Text),
+            None => fields.column_type(&type_text, line),
+        };
         let (Some(name), Some(column_type)) = (fields.name(&name, line), column_type) else {
             continue;
         };
@@ -181,10 +189,11 @@ fn columns(fields: &mut Fields<'_>) -> Vec<(Column, u32)> {
                 "names are case-insensitive",
             );
         } else {
+            nested_types.extend(nested.map(|nested| (name.clone(), nested)));
             columns.push((Column { name, column_type }, line));
         }
     }
-    columns
+    (columns, nested_types)
 }
 
 /// Checks that `_clear` is declared only as a text column of an `attributes` table.

@@ -457,6 +457,7 @@ impl ToDocument for TableSchema {
             next_file,
             required,
             row_key_omits: _,
+            nested_types: _,
         } = self;
         let TableLabels {
             display,
@@ -465,7 +466,7 @@ impl ToDocument for TableSchema {
         } = labels;
         let identifiers = identifiers.iter().map(|(name, column)| (name, column));
         let columns = self.declared_columns();
-        let columns = columns.map(|one| (&one.name, one.column_type));
+        let columns = columns.map(|one| (&one.name, self.type_name(one)));
         // A child inherits its time, time zone and maximum age, so its document omits them.
         let is_own = parent.is_none();
         let kind = self.parent_array().is_none().then_some(kind.name());

@@ -156,9 +156,19 @@ impl TableSchema {
     }
 
     /// Appends the columns of `current` that this definition omits, with their settings. Without
-    /// `add_columns`, it appends only those for unparsed values. Added decimal places are kept too.
+    /// `add_columns`, it appends only those for unparsed values. The decimal places and nested
+    /// types that loads have added are kept too.
     pub fn keep_columns_of(&mut self, current: &Self) {
         self.keep_scales_of(current);
+        for (name, stored) in &current.nested_types {
+            let own = self
+                .nested_types
+                .entry(name.clone())
+                .or_insert(stored.clone());
+            if let Some(merged) = own.merged(stored) {
+                *own = merged;
+            }
+        }
         let listed: BTreeSet<Name> = self.columns.iter().map(|c| c.name.clone()).collect();
         for column in current
             .declared_columns()
@@ -257,6 +267,22 @@ mod tests {
         let mut again = declared;
         again.keep_columns_of(&expected);
         assert_eq!(again, expected);
+    }
+
+    #[test]
+    fn a_document_keeps_what_loads_have_added_to_a_nested_type() {
+        let with = |own: &str| table(&format!("columns: {{c: '{own}'}}"));
+        let stored = "array<struct<n:double,m:map<bigint,decimal(9,2)>>>";
+        for (written, expected) in [
+            ("text", stored),
+            ("ARRAY<STRUCT<n: INT>>", stored),
+            ("array<struct<n:string>>", "array<struct<n:string>>"),
+        ] {
+            let mut applied = with(written);
+            applied.keep_columns_of(&with(stored));
+            let column = applied.column("c").expect("declared");
+            assert_eq!(applied.type_name(column), expected);
+        }
     }
 
     #[test]

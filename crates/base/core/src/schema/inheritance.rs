@@ -168,6 +168,7 @@ impl TableSchema {
             display_names: Default::default(),
             labels: TableLabels::default(),
             widen: BTreeSet::new(),
+            nested_types: Default::default(),
             next_file: None,
             ..self.clone()
         };

@@ -12,6 +12,7 @@ mod inheritance;
 mod live_tag;
 mod max_age;
 mod name;
+mod nested_type;
 mod next_file;
 mod outcome_filter;
 mod pattern;
@@ -45,6 +46,7 @@ pub use self::identifier::{
 pub use self::inheritance::POSITION;
 pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};
+pub use self::nested_type::NestedType;
 pub use self::next_file::{NextFile, ROW_KEY_COLUMN, similar_tables};
 pub use self::outcome_filter::OutcomeFilter;
 pub use self::pattern::ValuePattern;

@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Derivation, Guests, MaxAge, Name, OutcomeFilter, Parent, Sensitivity};
+use super::{Derivation, Guests, MaxAge, Name, NestedType, OutcomeFilter, Parent, Sensitivity};
 
 /// The columns that every table has, and that no file may contain.
 ///
@@ -328,6 +328,9 @@ pub struct TableSchema {
     /// catalog sets them, and documents have no key for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub row_key_omits: Vec<Name>,
+    /// The types of the text columns that hold lists, maps or structs as JSON.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub nested_types: BTreeMap<Name, NestedType>,
 }
 
 /// The display names of a table, its columns and its events, each by language code.
@@ -380,12 +383,19 @@ impl TableSchema {
             next_file: None,
             required: Vec::new(),
             row_key_omits: Vec::new(),
+            nested_types: BTreeMap::new(),
         }
     }
 
     /// The stored column of that name.
     pub fn column(&self, name: &str) -> Option<&Column> {
         self.columns.iter().find(|c| c.name.as_str() == name)
+    }
+
+    /// The type of one of its columns, as a document states it.
+    pub fn type_name(&self, column: &Column) -> String {
+        let nested = self.nested_types.get(&column.name);
+        nested.map_or_else(|| column.column_type.to_string(), ToString::to_string)
     }
 
     /// Whether it is a `keyed` table whose keys are unique across all people.

@@ -66,6 +66,9 @@ json_output! {
     pub(super) struct ColumnAnswer from column: Column {
         pub(super) name: String,
         pub(super) r#type: String,
+        /// The type of the lists or maps in a text column; absent if none is recorded.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub(super) nested_type: Option<String>,
         /// What its values look like; absent: nothing is said.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub(super) pattern: Option<String>,

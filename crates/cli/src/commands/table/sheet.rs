@@ -31,7 +31,11 @@ pub(super) fn columns(table: &TableAnswer, last: Option<&LoadAnswer>) -> Grid {
     let stored = stored.map(|column| {
         (
             column.name.clone(),
-            column.r#type.clone(),
+            column
+                .nested_type
+                .as_ref()
+                .unwrap_or(&column.r#type)
+                .clone(),
             meaning(table, column),
         )
     });

@@ -10,7 +10,7 @@ use tagma_cells::{NumericTime, Spelling, column_name};
 use tagma_client::{Progress, thousands};
 use tagma_core::{
     Diagnostic, Message, message,
-    schema::{ColumnType, Name},
+    schema::{ColumnType, Name, NestedType},
 };
 
 use super::{
@@ -96,6 +96,8 @@ pub(crate) struct ScannedColumn {
     pub(crate) path: Option<String>,
     /// `None` where every value is null. If no types are inferred, it is based on a sample.
     pub(crate) guess: Option<Guess>,
+    /// The type of its lists or maps, if the file declares one.
+    pub(crate) nested_type: Option<NestedType>,
     /// A value that made the guess what it is.
     pub(crate) example: Option<Example>,
     /// Why the inferred type may not be the intended one.
@@ -133,6 +135,7 @@ impl ScannedColumn {
             display_name: header.display_name,
             path,
             guess,
+            nested_type: None,
             example: None,
             doubt: None,
             hint: None,

@@ -36,7 +36,7 @@ use crate::{
         declare::{self, Draft},
         plan, related, schema,
         target::Target,
-        widen::{fixed_column_warnings, missing_scales, widen_column},
+        widen::{fixed_column_warnings, missing_scales, record_nested_types, widen_column},
     },
 };
 
@@ -403,7 +403,11 @@ impl<'a> Run<'a> {
 
     async fn make(&mut self, scanned: &[Scanned]) -> Result<Target, Failure> {
         let draft = self.draft(scanned).await?;
-        declare::make(self.session.connection, self.options, draft).await
+        let target = declare::make(self.session.connection, self.options, draft).await?;
+        let scans = Vec::from_iter(scanned.iter().map(|file| &file.scan));
+        let untyped = record_nested_types(self.session.connection, &scans, &target.table);
+        self.done.warnings.extend(untyped.await?);
+        Ok(target)
     }
 
     /// Adds and widens columns, as far as the table allows that.
@@ -418,6 +422,8 @@ impl<'a> Run<'a> {
         let scans = Vec::from_iter(scanned.iter().map(|file| &file.scan));
         let fixed = fixed_column_warnings(self.options, &scans, &target.table);
         self.done.warnings.extend(fixed);
+        let untyped = record_nested_types(self.session.connection, &scans, &target.table);
+        self.done.warnings.extend(untyped.await?);
         for (column, scale) in missing_scales(self.options, &scans, &target.table) {
             match widen_column(self.session.connection, &mut target, &column, scale).await {
                 Ok(warnings) => {

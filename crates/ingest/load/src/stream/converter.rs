@@ -170,6 +170,7 @@ impl Converter {
                 table: self.options.table.name.to_string(),
                 column: column.to_string(),
                 scale: scale.into(),
+                ..WidenColumnRequest::default()
             };
             if let Some(table) = wider_columns::widen(connection, request, progress, stop).await? {
                 self.set_table(table);

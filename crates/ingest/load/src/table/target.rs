@@ -6,8 +6,8 @@ use tagma_client::{Connection, Failure};
 use tagma_core::{
     message,
     schema::{
-        CLEAR_COLUMN, Column, ColumnType, DecimalMark, Guests, KeyScope, Name, NextFile, Parent,
-        ParentLink, Sensitivity, TableKind, TableSchema,
+        CLEAR_COLUMN, Column, ColumnType, DecimalMark, Guests, KeyScope, Name, NestedType,
+        NextFile, Parent, ParentLink, Sensitivity, TableKind, TableSchema,
     },
     time::{self, Zone},
 };
@@ -37,7 +37,11 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         TableKind::named(&table.kind).ok_or_else(|| unknown(format!("kind `{}`", table.kind)))?;
     let (mut columns, mut patterns) = (Vec::new(), Vec::new());
     let mut sensitivity = Vec::new();
+    let mut nested_types = BTreeMap::new();
     for column in &table.columns {
+        if let Some(nested) = NestedType::named(&column.nested_type) {
+            nested_types.insert(name(&column.name)?, nested);
+        }
         if !column.sensitivity.is_empty() {
             let level = Sensitivity::from_name(&column.sensitivity);
             let what = || unknown(format!("sensitivity `{}`", column.sensitivity));
@@ -97,6 +101,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
             .iter()
             .map(|column| name(column))
             .collect::<Result<_, _>>()?,
+        nested_types,
         outcome_filter: None,
         rows_until: None,
         columns,

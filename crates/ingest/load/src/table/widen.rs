@@ -1,12 +1,17 @@
-//! Adds decimal places to inferred columns when a later file needs them.
+//! Adds decimal places and nested types to columns when a file needs them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_client::{Connection, Failure};
-use tagma_core::schema::{Name, TableSchema};
+use tagma_core::{
+    ErrorKind,
+    catalog::SAFE_DEFAULTS_LEVEL,
+    schema::{Name, TableSchema},
+};
 use tagma_proto::pb::catalog::v1::WidenColumnRequest;
 
 use super::{
+    key_scope::supports_level,
     plan::column_types,
     target::{self, Target},
 };
@@ -104,10 +109,56 @@ pub(crate) async fn widen_column(
         table: target.table.name.to_string(),
         column: column.to_string(),
         scale: scale.into(),
+        ..WidenColumnRequest::default()
     };
     let response = connection.widen_column(request).await?;
     let table = response.table.unwrap_or_default();
     target.table = target::from_wire(&table)?;
     target.first_types = target::first_types(&table);
     Ok(response.warnings)
+}
+
+/// Records the types of the files' lists and maps in `table`. Returns a warning for each type that
+/// the server rejects: such rows are still stored, as JSON.
+///
+/// # Errors
+/// As for every call.
+pub(crate) async fn record_nested_types(
+    connection: &Connection,
+    scans: &[&Scan],
+    table: &TableSchema,
+) -> Result<Vec<String>, Failure> {
+    let mut missing = BTreeSet::new();
+    for column in scans.iter().flat_map(|scan| &scan.columns) {
+        let known = table.nested_types.get(&column.name);
+        if let Some(found) = &column.nested_type
+            && table.column(column.name.as_str()).is_some()
+            && known.is_none_or(|known| known.merged(found).as_ref() != Some(known))
+        {
+            missing.insert((column.name.to_string(), found.to_string()));
+        }
+    }
+    let mut warnings = Vec::new();
+    if missing.is_empty() || !supports_level(connection, SAFE_DEFAULTS_LEVEL).await? {
+        return Ok(warnings);
+    }
+    for (column, nested_type) in missing {
+        let problem = format!("Spark SQL will not read `{column}` with its type in the file");
+        let request = WidenColumnRequest {
+            table: table.name.to_string(),
+            column,
+            nested_type,
+            scale: 0,
+        };
+        if let Err(failure) = connection.widen_column(request).await {
+            if !matches!(
+                failure.kind(),
+                ErrorKind::Invalid | ErrorKind::PermissionDenied
+            ) {
+                return Err(failure);
+            }
+            warnings.push(format!("{problem}: {failure}"));
+        }
+    }
+    Ok(warnings)
 }

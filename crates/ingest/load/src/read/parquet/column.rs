@@ -12,7 +12,7 @@ use arrow::{
 use tagma_cells::{CellRules, ColumnBuilder, identifier};
 use tagma_core::{
     Diagnostic, Message, message,
-    schema::ColumnType,
+    schema::{ColumnType, NestedType},
     time::{Zone, check_timestamp},
 };
 
@@ -50,6 +50,32 @@ pub(crate) fn declared_type(data_type: &DataType) -> Result<Option<ColumnType>, 
             return Err(format!("has unsupported type {other}"));
         }
     }))
+}
+
+/// The type of the values as JSON. Writers give no type to a part that has only nulls.
+pub(super) fn nested_type(data_type: &DataType) -> Option<NestedType> {
+    use DataType as D;
+    Some(match value_type(data_type) {
+        D::List(item)
+        | D::LargeList(item)
+        | D::FixedSizeList(item, _)
+        | D::ListView(item)
+        | D::LargeListView(item) => NestedType::Array(nested_type(item.data_type())?.into()),
+        D::Map(entries, _) => {
+            let D::Struct(pair) = entries.data_type() else {
+                return None;
+            };
+            let key = declared_type(pair.first()?.data_type()).ok()??;
+            NestedType::Map(key, nested_type(pair.last()?.data_type())?.into())
+        }
+        D::Struct(fields) => {
+            let typed = fields
+                .iter()
+                .filter_map(|own| Some((own.name().clone(), nested_type(own.data_type())?)));
+            NestedType::Struct(typed.collect())
+        }
+        other => NestedType::Scalar(declared_type(other).ok()??),
+    })
 }
 
 /// The type of the values, whether or not they are dictionary-encoded.

@@ -13,7 +13,10 @@ use arrow::{
 };
 use parquet::{arrow::arrow_reader::ParquetRecordBatchReader, basic::Type};
 use tagma_client::Progress;
-use tagma_core::{message, schema::ColumnType};
+use tagma_core::{
+    message,
+    schema::{ColumnType, NestedType},
+};
 
 use super::{
     column, flat,
@@ -158,6 +161,7 @@ struct Column {
     header: Header,
     path: String,
     declared: Option<ColumnType>,
+    nested_type: Option<NestedType>,
     /// The values of a time column that the file declares as numbers or text.
     times: Option<ColumnObservations>,
     /// Whether decoding is not enough to check it.
@@ -183,6 +187,8 @@ impl Column {
             header,
             path: field.name().clone(),
             declared,
+            nested_type: column::nested_type(field.data_type())
+                .filter(|_| field.data_type().is_nested()),
             times: (is_time && is_written).then(ColumnObservations::default),
         })
     }
@@ -208,10 +214,12 @@ impl Column {
 
     fn finish(self) -> ScannedColumn {
         let path = Some(self.path);
-        match self.times {
+        let mut column = match self.times {
             Some(times) => ScannedColumn::guessed(self.header, path, times),
             None => ScannedColumn::declared(self.header, path, self.declared.map(Guess::declared)),
-        }
+        };
+        column.nested_type = self.nested_type;
+        column
     }
 }
 

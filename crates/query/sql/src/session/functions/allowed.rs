@@ -16,6 +16,7 @@ use super::last_value::LastValue;
 use super::library::{LIBRARY, OWN};
 use super::mean::Mean;
 use super::native::{Native, native_names};
+use super::nested_value::NestedValue;
 use super::quantile::Quantile;
 use super::recommend::{Recommend, TrainModel};
 use super::rounding::{Rounding, RoundingFunction};
@@ -85,6 +86,7 @@ pub(in crate::session) fn scalars(
         DateTrunc::new(zone).into(),
         Has::new(false).into(),
         Has::new(true).into(),
+        NestedValue(zone).into(),
         Recommend::new(allowance.clone()).into(),
     ];
     own.extend(Rounding::ALL.map(|which| ScalarUDF::from(RoundingFunction::new(which))));

@@ -24,6 +24,7 @@ mod library;
 mod mean;
 mod midnight;
 mod native;
+mod nested_value;
 mod numbers;
 mod quantile;
 mod recommend;

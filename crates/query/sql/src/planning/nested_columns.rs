@@ -1,0 +1,95 @@
+//! Gives Spark SQL the typed values of the lists and maps that columns store as JSON.
+//!
+//! A table with such columns becomes a subquery that converts them.
+
+use std::collections::BTreeSet;
+
+use datafusion::common::TableReference;
+use datafusion::execution::SessionState;
+use futures::FutureExt;
+use sqlparser::ast::{Expr, Query, Select, TableFactor};
+use sqlparser::{dialect::GenericDialect, parser::Parser};
+use tagma_core::sql_text::{SqlDialect, quoted, string_literal};
+
+use crate::guard::syntax::{arguments, column_of, normalized, plain_name};
+use crate::guard::walk::{Node, Step, walk_query};
+use crate::guard::{Error, WithScopes};
+use crate::tables::ShardTable;
+
+/// Rewrites a query that has a SELECT of Spark SQL.
+pub(super) fn rewrite(state: &SessionState, query: &mut Query) -> Result<(), Error> {
+    // A query that passes a column to a JSON function reads it as text.
+    let mut as_json = BTreeSet::<String>::new();
+    let mut named = BTreeSet::<String>::new();
+    walk_query(query, &mut |step| {
+        match step {
+            Step::Enter(Node::Expr(Expr::Function(call)))
+                if plain_name(&call.name).contains("json") =>
+            {
+                let args = arguments(call).into_iter().flatten();
+                as_json.extend(args.filter_map(|arg| column_of(arg)));
+            }
+            Step::Enter(Node::Expr(expr)) => named.extend(column_of(expr)),
+            _ => {}
+        }
+        Ok(())
+    })?;
+    let columns = &named - &as_json;
+    let mut scopes = WithScopes::default();
+    // Whether each enclosing SELECT is Spark's.
+    let mut selects = Vec::new();
+    walk_query(query, &mut |step| {
+        scopes.follow(&step);
+        match step {
+            Step::Enter(Node::Select(select)) => selects.push(is_spark(select)),
+            Step::Leave(Node::Select(_)) => _ = selects.pop(),
+            Step::Leave(Node::Table(table)) if selects.last() == Some(&true) => {
+                if let Some(typed) = typed_table(state, table, &columns, &scopes) {
+                    *table = typed;
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    })
+}
+
+/// The translation of a dialect leaves its name in place of the word SELECT.
+fn is_spark(select: &Select) -> bool {
+    select.select_token.0.token.to_string() == SqlDialect::Spark.name()
+}
+
+/// The subquery that replaces `table`, if one of its `columns` has a nested type.
+fn typed_table(
+    state: &SessionState,
+    table: &TableFactor,
+    columns: &BTreeSet<String>,
+    scopes: &WithScopes,
+) -> Option<TableFactor> {
+    let TableFactor::Table { name, alias, .. } = table else {
+        return None;
+    };
+    let bare = name
+        .0
+        .last()?
+        .as_ident()
+        .filter(|_| !scopes.defines(name))?;
+    let own = normalized(bare);
+    let tables = state.schema_for_ref(TableReference::bare(&*own)).ok()?;
+    let provider = tables.table(&own).now_or_never()?.ok()??;
+    let schema = provider.downcast_ref::<ShardTable>()?.definition();
+    let mut converted = Vec::new();
+    for (column, nested) in &schema.nested_types {
+        if columns.contains(column.as_str()) && schema.column(column.as_str()).is_some() {
+            let (column, nested) = (quoted(column), string_literal(&nested.to_string()));
+            converted.push(format!("nested_value({column}, {nested}) AS {column}"));
+        }
+    }
+    let converted = (!converted.is_empty()).then(|| converted.join(", "))?;
+    let alias = alias
+        .as_ref()
+        .map_or(format!("AS {bare}"), ToString::to_string);
+    let sql = format!("(SELECT * REPLACE ({converted}) FROM {name}) {alias}");
+    let mut parser = Parser::new(&GenericDialect {}).try_with_sql(&sql).ok()?;
+    parser.parse_table_factor().ok()
+}
