@@ -113,6 +113,7 @@ fn nested_types(server: &Server) -> Result<()> {
         b"id,views,items\na,\"{\"\"tea\"\":9}\",[]\n",
     )?;
     load(server, "old.csv", "likes", &[])?;
+    client.fails_with(&["sql", &most_tea], "has no type")?;
     assert_eq!(client.rows(&words)?, json!([{"v": null}]));
     assert_eq!(client.rows(&cast)?, json!([{"v": 9}]));
 

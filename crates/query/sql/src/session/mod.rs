@@ -42,6 +42,7 @@ mod unnest;
 mod variables;
 mod whole_days;
 
+pub(crate) use self::access::JsonUse;
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA, ShardAt};
 pub(crate) use self::build::{SessionSpec, build_session, planning_session, running_session};

@@ -47,11 +47,38 @@ pub(super) const FORMS: &[Form] = &[
         },
     ),
     form(
+        "json_string(json text) -> text",
+        "A JSON value as text, without quotes. A number is an error.",
+        |row| no_number(row.text(0)),
+    ),
+    form(
+        "json_strings(json text) -> text[]",
+        "`json_string` of each element of a JSON array. An object is an error.",
+        |row| match valid(row.text(0)) {
+            Some(json) if json.starts_with('{') => Err(Failure(UNTYPED.into())),
+            Some(json) if json.starts_with('[') => {
+                list(&mut children(json).into_iter().map(no_number))
+            }
+            _ => Ok(Value::Null),
+        },
+    ),
+    form(
         "json_contains(json text, candidate text) -> bool",
         "Whether `json` contains the JSON value `candidate`, as in MySQL.",
         json_contains,
     ),
 ];
+
+const UNTYPED: &str = "this JSON has no type, so its numbers would be compared as text: state the \
+    column's type in the table's document, as in map<string,bigint>, load a Parquet file into the \
+    table, or write CAST(m['key'] AS BIGINT) or CAST(a AS ARRAY<BIGINT>)";
+
+fn no_number(json: &str) -> Outcome {
+    if json.starts_with(|first: char| first == '-' || first.is_ascii_digit()) {
+        return Err(Failure(UNTYPED.into()));
+    }
+    Ok(text(unquoted(json).as_deref()))
+}
 
 fn json_contains(row: &Row) -> Outcome {
     let candidate = serde_json::from_str(row.text(1)).map_err(|_| {
