@@ -123,3 +123,21 @@ fn a_failed_correction_and_a_deletion_add_no_row() -> Result<()> {
     assert_eq!(stored()?, json!([{"n": 239}]));
     Ok(())
 }
+
+#[test]
+fn a_correction_is_found_at_the_end_of_a_long_file() -> Result<()> {
+    let server = Server::start()?;
+    let good = till(1..21, "");
+    let mut bad = good.clone();
+    bad[1] = bad[1].replace("2.50", "two");
+    import(&server, &till_export(&server, "bad", "", &bad)?)?;
+    let renumbered = |copy: u32| good[0].replacen(',', &format!("{copy:05},"), 1);
+    let mut late = Vec::from_iter((0..20_000).map(renumbered));
+    late.push(good[1].clone());
+    let late = till_export(&server, "late", "", &late)?;
+    let load = ["load", &late, "--table=sales", "--append", "--yes"];
+    server.client().ask(&load)?;
+    let stored = rows(&server, "SELECT count(*) AS n FROM sales")?;
+    assert_eq!(stored, json!([{"n": 20_240}]));
+    Ok(())
+}

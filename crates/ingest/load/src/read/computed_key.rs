@@ -33,8 +33,13 @@ use tokio::{runtime::Handle, task::block_in_place};
 use super::{
     chunk::{Chunks, Read},
     clears::with_member,
+    corrections::failed,
 };
-use crate::{LoadError, send::deletions::parse_flag, table::plan::FilePlan};
+use crate::{
+    LoadError,
+    send::deletions::parse_flag,
+    table::plan::{FilePlan, PlannedColumn},
+};
 
 /// A digest of some values of a row.
 pub(crate) type RowDigest = [u8; 16];
@@ -104,6 +109,15 @@ pub(crate) struct ComputedKeyChunks {
     plan: FilePlan,
 }
 
+/// A chunk before its keys are computed.
+pub(super) struct KeyInputs {
+    pub(super) read: Read,
+    /// One for each row.
+    pub(super) inputs: Vec<RowKeyInput>,
+    /// The positions of the rejected rows, ascending.
+    pub(super) rejected: Vec<usize>,
+}
+
 impl ComputedKeyChunks {
     /// `plan` has the columns of `file`.
     pub(crate) fn new(file: Box<dyn Chunks>, plan: &FilePlan) -> Self {
@@ -139,28 +153,56 @@ impl ComputedKeyChunks {
         input
     }
 
-    /// Gives each of `rows` that corrects a rejected one a key that no stored row has.
-    fn separate_corrections(
-        &mut self,
-        read: &Read,
-        mut rows: Vec<usize>,
-        inputs: &mut [RowKeyInput],
-    ) -> Result<(), Failure> {
+    pub(super) fn columns(&self) -> &[PlannedColumn] {
+        &self.plan.columns
+    }
+
+    /// The positions of the rows of `chunk` that are neither rejected nor deletions.
+    pub(super) fn added_rows(&self, chunk: &KeyInputs) -> impl Iterator<Item = usize> {
+        let mut columns = self.plan.columns.iter();
+        let flags = columns.position(|one| one.name.as_str() == DELETED_COLUMN);
+        let flag = move |row| {
+            let text = value_text(chunk.read.columns[flags?].as_ref(), row)?;
+            parse_flag(text.trim())
+        };
+        let valid = (0..chunk.read.rows).filter(|row| chunk.rejected.binary_search(row).is_err());
+        valid.filter(move |row| flag(*row) != Some(true))
+    }
+
+    pub(super) fn next_inputs(&mut self) -> Result<Option<KeyInputs>, LoadError> {
+        let Some(read) = self.file.next()? else {
+            return Ok(None);
+        };
+        let mut inputs = Vec::with_capacity(read.rows);
+        let mut rejected = Vec::new();
+        for row in 0..read.rows {
+            let letter = read.rejected.get(rejected.len());
+            let values = match letter.filter(|one| one.source_row == read.first_row + row as u64) {
+                // The columns of a rejected row hold anything, but its replay needs a key.
+                Some(letter) => {
+                    rejected.push(row);
+                    digest(std::slice::from_ref(&letter.original))
+                }
+                None => self.values_digest(&read, row),
+            };
+            inputs.push(self.next_input(values));
+        }
+        Ok(Some(KeyInputs {
+            read,
+            inputs,
+            rejected,
+        }))
+    }
+
+    /// Gives each row that corrects a rejected one a key that no stored row has.
+    fn separate_corrections(&mut self, chunk: &mut KeyInputs) -> Result<(), LoadError> {
         let Some(corrections) = self.plan.corrections.clone() else {
             return Ok(());
         };
-        let stored = corrections.are_stored(inputs)?;
-        let mut columns = self.plan.columns.iter();
-        if let Some(flags) = columns.position(|one| one.name.as_str() == DELETED_COLUMN) {
-            let flags = read.columns[flags].as_ref();
-            let flag = |row| parse_flag(value_text(flags, row)?.trim());
-            rows.retain(|row| flag(*row) != Some(true));
-        }
-        let rows = Vec::from_iter(
-            rows.into_iter()
-                .map(|row| (row, stored.get(row) == Some(&true))),
-        );
-        let mut rows = corrections.equal_corrections(&self.plan.columns, read, rows)?;
+        let KeyInputs { read, inputs, .. } = chunk;
+        let is_correction =
+            |row: &usize| corrections.rows.contains(&(read.first_row + *row as u64));
+        let mut rows = Vec::from_iter((0..read.rows).filter(is_correction));
         while !rows.is_empty() {
             for &row in &rows {
                 inputs[row] = self.next_input(self.values_digest(read, row));
@@ -175,29 +217,17 @@ impl ComputedKeyChunks {
 
 impl Chunks for ComputedKeyChunks {
     fn next(&mut self) -> Result<Option<Read>, LoadError> {
-        let Some(mut read) = self.file.next()? else {
+        let Some(mut chunk) = self.next_inputs()? else {
             return Ok(None);
         };
-        let mut inputs = Vec::with_capacity(read.rows);
-        let mut rejected_rows = Vec::new();
-        for row in 0..read.rows {
-            let letter = read.rejected.get(rejected_rows.len());
-            let values = match letter.filter(|one| one.source_row == read.first_row + row as u64) {
-                // The columns of a rejected row hold anything, but its replay needs a key.
-                Some(letter) => {
-                    rejected_rows.push(row);
-                    digest(std::slice::from_ref(&letter.original))
-                }
-                None => self.values_digest(&read, row),
-            };
-            inputs.push(self.next_input(values));
-        }
-        let failed = |failure| LoadError::RowKeys(Box::new(failure));
-        let valid = (0..read.rows).filter(|row| rejected_rows.binary_search(row).is_err());
-        self.separate_corrections(&read, valid.collect(), &mut inputs)
+        self.separate_corrections(&mut chunk)?;
+        let keys = self
+            .plan
+            .row_key_secret
+            .keys(&chunk.inputs)
             .map_err(failed)?;
-        let keys = self.plan.row_key_secret.keys(&inputs).map_err(failed)?;
-        for (letter, row) in read.rejected.iter_mut().zip(rejected_rows) {
+        let mut read = chunk.read;
+        for (letter, row) in read.rejected.iter_mut().zip(chunk.rejected) {
             let key = Value::from(keys[row].as_str());
             if let Some(whole) = with_member(&letter.original, ROW_KEY_COLUMN, &key) {
                 letter.original = whole;

@@ -3,7 +3,7 @@
 //! Equal rows get their keys by their order in a file. In a file of corrections, the count starts
 //! after the equal rows that are stored, so that a row has the key that a whole export gives it.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use serde_json::{Map, Value};
 use tagma_cells::{ColumnBuilder, RowKeyInput};
@@ -15,8 +15,8 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::ComputeRowKeysRequest;
 use tokio::{runtime::Handle, task::block_in_place};
 
-use super::{chunk::Read, computed_key::value_text};
-use crate::table::plan::PlannedColumn;
+use super::computed_key::{ComputedKeyChunks, value_text};
+use crate::{LoadError, table::plan::PlannedColumn};
 
 /// The number of keys that one `ComputeRowKeys` can look up.
 const LOOKUP_ROWS_MAX: usize = 1_000;
@@ -31,6 +31,8 @@ pub(crate) struct Corrections {
     pub(crate) dead_letters: Vec<RejectedRow>,
     /// The number of the others.
     pub(crate) unread: usize,
+    /// The source rows of the file that correct one, and equal a stored row.
+    pub(crate) rows: BTreeSet<u64>,
 }
 
 /// A dead letter.
@@ -44,6 +46,14 @@ pub(crate) struct RejectedRow {
     pub(crate) is_uncorrected: bool,
 }
 
+/// A valid row of the file.
+struct FileRow {
+    number: u64,
+    input: RowKeyInput,
+    /// The positions of the dead letters whose valid values it has.
+    matches: Vec<usize>,
+}
+
 impl std::fmt::Debug for Corrections {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str("Corrections")
@@ -52,7 +62,7 @@ impl std::fmt::Debug for Corrections {
 
 impl Corrections {
     /// Whether a stored row has the key of each input. Blocks.
-    pub(super) fn are_stored(&self, inputs: &[RowKeyInput]) -> Result<Vec<bool>, Failure> {
+    pub(super) fn are_stored(&self, inputs: &[RowKeyInput]) -> Result<Vec<bool>, LoadError> {
         let mut stored = Vec::new();
         for inputs in inputs.chunks(LOOKUP_ROWS_MAX) {
             let request = ComputeRowKeysRequest {
@@ -60,61 +70,94 @@ impl Corrections {
                 table: self.table.to_string(),
             };
             let found = self.connection.compute_row_keys(request);
-            let found = block_in_place(|| self.runtime.block_on(found))?;
+            let found = block_in_place(|| self.runtime.block_on(found));
+            let found = found.map_err(|error| failed(error.into()))?;
             stored.extend(found.keys.iter().map(|key| found.stored_keys.contains(key)));
         }
         Ok(stored)
     }
 
-    /// Those rows that equal a stored one, and correct a dead letter instead of repeating that row.
-    /// A correction has all valid values of its dead letter. `rows` says whether each is stored.
+    /// Finds the rows of `file` that equal a stored one, and correct a dead letter instead of
+    /// repeating that row. A correction has all valid values of its dead letter. An interrupted
+    /// load has already decided about the first `written` rows. Blocks.
     ///
     /// A file that repeats more rows than the dead letters explain overlaps an earlier one. It has
     /// whole receipts, whose equal lines already get different keys.
     ///
     /// # Errors
     /// Invalid if a row can be either.
-    pub(super) fn equal_corrections(
-        &self,
-        columns: &[PlannedColumn],
-        read: &Read,
-        mut rows: Vec<(usize, bool)>,
-    ) -> Result<Vec<usize>, Failure> {
-        if rows.iter().all(|(_, is_stored)| !is_stored) {
-            return Ok(Vec::new());
-        }
+    pub(crate) fn find_rows(
+        &mut self,
+        mut file: ComputedKeyChunks,
+        written: usize,
+    ) -> Result<(), LoadError> {
         let rejected = self.dead_letters.iter();
-        let rejected = rejected.filter_map(|one| Some((one, valid_values(one, columns)?)));
-        let mut rejected = Vec::from_iter(rejected);
+        let rejected = rejected.filter_map(|one| Some((one, valid_values(one, file.columns())?)));
+        let rejected = Vec::from_iter(rejected);
         // Any row may correct these.
         let unknown = self.unread + self.dead_letters.len() - rejected.len();
-        // A new row takes its dead letter first: a file can have the whole receipt.
-        rows.sort_by_key(|(_, is_stored)| *is_stored);
-        let mut found = Vec::new();
+        let mut rows = Vec::new();
+        let mut rows_read = 0;
+        // A row that is rejected again may be the attempt to correct one.
         let mut is_clear = true;
+        while let Some(chunk) = file.next_inputs()? {
+            is_clear &= chunk.rejected.is_empty();
+            for row in file
+                .added_rows(&chunk)
+                .filter(|row| rows_read + row >= written)
+            {
+                let columns = chunk.read.columns.iter();
+                let values = Vec::from_iter(columns.map(|one| value_text(one.as_ref(), row)));
+                let matches = (0..rejected.len()).filter(|position| {
+                    let mut pairs = rejected[*position].1.iter().zip(&values);
+                    pairs.all(|(old, new)| old.is_none() || old == new)
+                });
+                rows.push(FileRow {
+                    number: chunk.read.first_row + row as u64,
+                    input: chunk.inputs[row],
+                    matches: matches.collect(),
+                });
+            }
+            rows_read += chunk.read.rows;
+        }
+        let (matching, others): (Vec<_>, Vec<_>) =
+            rows.iter().partition(|row| !row.matches.is_empty());
+        let inputs = |rows: &[&FileRow]| Vec::from_iter(rows.iter().map(|row| row.input));
+        let stored = self.are_stored(&inputs(&matching))?;
+        let mut matching = Vec::from_iter(matching.into_iter().zip(stored));
+        // A new row takes its dead letter first: a file can have the whole receipt.
+        matching.sort_by_key(|(_, is_stored)| *is_stored);
+        let mut corrected = BTreeSet::new();
+        let mut found = BTreeSet::new();
         let mut unexplained = 0;
-        for (row, is_stored) in rows {
-            let values =
-                Vec::from_iter(read.columns.iter().map(|one| value_text(one.as_ref(), row)));
-            let position = rejected.iter().rposition(|(_, valid)| {
-                let mut pairs = valid.iter().zip(&values);
-                pairs.all(|(old, new)| old.is_none() || old == new)
-            });
-            match position.map(|position| rejected.remove(position).0) {
+        for (row, is_stored) in matching {
+            let mut newest_first = row.matches.iter().rev();
+            match newest_first.find(|position| corrected.insert(**position)) {
                 _ if !is_stored => {}
-                Some(dead_letter) => {
-                    // A row that is rejected again may be the attempt to correct it.
-                    is_clear &= dead_letter.is_uncorrected && read.rejected.is_empty();
-                    found.push(row);
+                Some(position) => {
+                    is_clear &= rejected[*position].0.is_uncorrected;
+                    found.insert(row.number);
                 }
-                None if unexplained == unknown => return Ok(Vec::new()),
                 None => unexplained += 1,
             }
         }
-        if is_clear && unexplained == 0 {
-            return Ok(found);
+        if found.is_empty() && unknown == 0 {
+            return Ok(());
         }
-        Err(self.ambiguous())
+        for rows in others.chunks(LOOKUP_ROWS_MAX) {
+            if unexplained <= unknown {
+                let stored = self.are_stored(&inputs(rows))?;
+                unexplained += stored.iter().filter(|is_stored| **is_stored).count();
+            }
+        }
+        if unexplained > unknown || (unexplained == 0 && found.is_empty()) {
+            return Ok(());
+        }
+        if unexplained > 0 || !is_clear {
+            return Err(failed(self.ambiguous()));
+        }
+        self.rows = found;
+        Ok(())
     }
 
     fn ambiguous(&self) -> Failure {
@@ -127,6 +170,10 @@ impl Corrections {
         );
         Failure::local(ErrorKind::Invalid, message)
     }
+}
+
+pub(super) fn failed(failure: Failure) -> LoadError {
+    LoadError::RowKeys(Box::new(failure))
 }
 
 /// A dead letter's value in each column, as [`value_text`] writes it. `None`: empty or invalid.

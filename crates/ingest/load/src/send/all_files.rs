@@ -18,12 +18,12 @@ use super::{
     load_files::{Run, Scanned},
     members::ExtraNumbers,
     merges::merges_landed,
-    next_file::is_compared,
+    next_file::{corrections_in, is_compared},
     one_file::{OneFile, refuse_beside_broken},
     waiting::WaitingChildren,
 };
 use crate::{
-    LoadEvent, LoadMode, LoadStep, ROWS_PER_CHUNK,
+    LoadEvent, LoadMode, LoadStep,
     read::scan::Scan,
     table::{
         mapping,
@@ -58,14 +58,18 @@ impl Run<'_> {
     ) -> Result<Vec<(&'s Scanned, FilePlan)>, Failure> {
         let zone = target::zone(self.session.connection, table).await?;
         let secret = target::row_key_secret(self.session.connection, table).await?;
-        let corrections = self.corrections(table, scanned).await?;
+        let corrections = self.corrections(table).await?;
         let mut planned = Vec::new();
         for file in scanned {
-            match plan::plan(&file.scan, self.options, table, zone) {
+            let plan = plan::plan(&file.scan, self.options, table, zone).and_then(|mut plan| {
+                if let Some((corrections, history)) = &corrections {
+                    plan.corrections = corrections_in(file, &plan, corrections, history)?;
+                }
+                Ok(plan)
+            });
+            match plan {
                 Ok(mut plan) => {
                     plan.row_key_secret.clone_from(&secret);
-                    let is_short = file.scan.rows <= ROWS_PER_CHUNK as u64;
-                    plan.corrections = corrections.clone().filter(|_| is_short);
                     self.note_decisions(&file.scan, table);
                     for hint in plan::hints(&file.scan, &plan) {
                         self.tell(LoadEvent::Note(&hint));

@@ -1,6 +1,6 @@
 //! Whether a load follows its table's `next_file`, and the files that the table already has.
 
-use std::{path::Path, sync::Arc};
+use std::{collections::BTreeSet, path::Path, sync::Arc};
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
@@ -12,19 +12,22 @@ use tagma_proto::pb::{
     catalog::v1::ListTablesRequest,
     ingest::v1::{ComputeRowKeysRequest, ListDeadLettersRequest, Load, StoredDeadLetter},
 };
-use tokio::runtime::Handle;
+use tokio::{runtime::Handle, task::block_in_place};
 
 use super::{
     attempt::{is_deletion, suffix},
     load_files::{Run, Scanned},
+    one_file::{open_columns, with_text_deletions},
 };
 use crate::{
-    LoadEvent, LoadMode, LoadOptions, LoadReport,
+    LoadError, LoadEvent, LoadMode, LoadOptions, LoadReport,
     read::{
+        computed_key::ComputedKeyChunks,
         corrections::{Corrections, RejectedRow},
         partition::partition_path,
         scan::Scan,
     },
+    table::plan::FilePlan,
     table_loads,
 };
 
@@ -202,21 +205,39 @@ impl TableHistory {
     }
 }
 
+/// The `corrections` with those rows of `file` that need a new key; `None` if it has its own keys,
+/// or is already loaded.
+pub(super) fn corrections_in(
+    file: &Scanned,
+    plan: &FilePlan,
+    corrections: &Corrections,
+    history: &TableHistory,
+) -> Result<Option<Corrections>, LoadError> {
+    let text_plan = with_text_deletions(&file.scan, plan);
+    let own = (text_plan.as_ref().unwrap_or(plan)).without_computed_key(&file.scan);
+    let Some(own) = own.filter(|_| history.completed(&file.scan).is_none()) else {
+        return Ok(None);
+    };
+    let resumed = history.resumed(&file.scan);
+    let written = resumed.map_or(0, |load| load.rows + load.rejected + load.suppressed);
+    let chunks = ComputedKeyChunks::new(open_columns(&file.source, &file.scan, &own)?, &own);
+    let mut corrections = corrections.clone();
+    block_in_place(|| corrections.find_rows(chunks, written as usize))?;
+    Ok(Some(corrections))
+}
+
 impl Run<'_> {
     /// The table's rejected rows, if it has any and files without a key are appended to it.
     pub(super) async fn corrections(
         &self,
         table: &TableSchema,
-        files: &[Scanned],
-    ) -> Result<Option<Corrections>, Failure> {
+    ) -> Result<Option<(Corrections, TableHistory)>, Failure> {
         if !self.options.appends || !self.options.finds_duplicates || !table.has_computed_key() {
             return Ok(None);
         }
         let connection = self.session.connection;
         let history = TableHistory::read(connection, &table.name).await?;
-        // An interrupted load has already decided about the rows that it wrote.
-        let mut resumed = files.iter().filter_map(|file| history.resumed(&file.scan));
-        if history.current().all(|load| load.rejected == 0) || resumed.any(|load| load.rows > 0) {
+        if history.current().all(|load| load.rejected == 0) {
             return Ok(None);
         }
         let request = ListDeadLettersRequest {
@@ -245,13 +266,15 @@ impl Run<'_> {
             original: one.original,
             reason: one.reason,
         };
-        Ok(Some(Corrections {
+        let corrections = Corrections {
             connection: Arc::new(connection.clone()),
             runtime: Handle::current(),
             table: table.name.clone(),
             unread: kept.saturating_sub(dead_letters.len()),
             dead_letters: dead_letters.into_iter().map(rejected_row).collect(),
-        }))
+            rows: BTreeSet::new(),
+        };
+        Ok(Some((corrections, history)))
     }
 
     /// Reports `files` as already loaded if all of them are, and returns whether they are.

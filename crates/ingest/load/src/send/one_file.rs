@@ -238,12 +238,21 @@ pub(crate) fn open_chunks(
     scan: &Scan,
     plan: &FilePlan,
 ) -> Result<Box<dyn Chunks>, LoadError> {
+    let Some(plan) = with_text_deletions(scan, plan) else {
+        return open_columns(source, scan, plan);
+    };
+    Ok(Box::new(DeletionChunks {
+        file: open_columns(source, scan, &plan)?,
+        names: plan.columns.iter().map(|c| c.name.to_string()).collect(),
+    }))
+}
+
+/// If `plan` has the flag `_deleted`, the plan that reads it as text, or omits it if the file does.
+pub(super) fn with_text_deletions(scan: &Scan, plan: &FilePlan) -> Option<FilePlan> {
     let is_flag = |column: &PlannedColumn| {
         column.name.as_str() == DELETED_COLUMN && column.rules.column_type == ColumnType::Bool
     };
-    let Some(position) = plan.columns.iter().position(is_flag) else {
-        return open_columns(source, scan, plan);
-    };
+    let position = plan.columns.iter().position(is_flag)?;
     let mut plan = plan.clone();
     if scan
         .columns
@@ -254,14 +263,11 @@ pub(crate) fn open_chunks(
     } else {
         plan.columns.remove(position);
     }
-    Ok(Box::new(DeletionChunks {
-        file: open_columns(source, scan, &plan)?,
-        names: plan.columns.iter().map(|c| c.name.to_string()).collect(),
-    }))
+    Some(plan)
 }
 
 /// The columns of the file and of its directories, and a computed key.
-fn open_columns(
+pub(super) fn open_columns(
     source: &Source,
     scan: &Scan,
     plan: &FilePlan,
