@@ -160,14 +160,18 @@ impl Ingest {
         let through = LogIndex(request.log_index);
         let table = request.table.to_lowercase();
         let settling = service.await_merges(&table, through).await;
-        let settling = settling.map_err(status)?;
+        let mut settling = settling.map_err(status)?;
+        if let MergeProgress::Done(index, _) = &mut settling {
+            if service::orders_matched(service.context(), through).await {
+                *index = service.context().catalog().applied;
+            } else {
+                settling = MergeProgress::Pending(1);
+            }
+        }
         let (settled_log_index, pending, waiting) = match settling {
             MergeProgress::Done(index, waiting) => (index.0, 0, service.visible(waiting).await),
             MergeProgress::Pending(pending) => (0, pending, Vec::new()),
         };
-        if pending == 0 {
-            service::orders_matched(service.context()).await;
-        }
         let producers = if pending == 0 {
             request.report_producers.as_slice()
         } else {
@@ -197,9 +201,12 @@ impl Ingest {
     ) -> Result<UndoLoadResponse, Status> {
         let producer = ProducerId(request.producer);
         let undone = service.undo_keeping_refusals(producer).await;
-        let (undone, refusals_kept) = undone.map_err(status)?;
-        if undone.undone.settled.is_some() {
-            service::orders_matched(service.context()).await;
+        let (mut undone, refusals_kept) = undone.map_err(status)?;
+        if let Some(settled) = undone.undone.settled
+            && !service::orders_matched(service.context(), settled).await
+        {
+            undone.undone.settled = None;
+            undone.people_left = 1;
         }
         let people = undone.undone.people;
         Ok(UndoLoadResponse {

@@ -32,7 +32,7 @@ pub(super) async fn cover_loads(
         }),
     });
     let outcome = covering.await.map_err(status)?;
-    orders_matched(service.context()).await;
+    orders_matched(service.context(), outcome.index).await;
     Ok(CoverLoadsResponse {
         log_index: outcome.index.0,
         deleted: outcome.deleted,
@@ -52,7 +52,7 @@ pub(super) async fn replace_table(
         partial: None,
     });
     let outcome = replacing.await.map_err(status)?;
-    orders_matched(service.context()).await;
+    orders_matched(service.context(), outcome.index).await;
     Ok(ReplaceTableResponse {
         log_index: outcome.index.0,
         held: outcome.held.unwrap_or_default(),

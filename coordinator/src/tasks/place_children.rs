@@ -10,19 +10,19 @@ mod round;
 use std::{collections::BTreeMap, time::Duration};
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    LogIndex,
     catalog::{Catalog, RowCount},
     schema::Name,
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout};
 
-use self::{guests::RegroupedTables, round::Round};
+use self::round::Round;
 use super::runner::{Job, until};
 use crate::{
     error::Result,
     service::{
-        ChildPlacement, Context, ParentVersion, PlacedChildren, RelatedTables, Reranking,
-        WaitingRows, related_tables,
+        CatalogService, ChildPlacement, Context, ParentVersion, PlacedChildren, RelatedTables,
+        Reranking, WaitingRows, related_tables,
     },
 };
 
@@ -63,13 +63,12 @@ pub(super) async fn run(job: &Job) {
     let context = &job.context;
     let placement = ChildPlacement::shared(context);
     let mut finished = FinishedRounds::new();
-    let mut regrouped = RegroupedTables::default();
     let mut rest = Duration::ZERO;
     loop {
-        let is_due =
-            |catalog: &Catalog| has_changed(catalog, &finished) || regrouped.is_due(catalog);
+        let is_due = |catalog: &Catalog| has_changed(catalog, &finished) || guests::is_due(catalog);
         let changed = async {
-            sleep(rest).await;
+            // Reads wait for regrouped guests, so those get no rest.
+            let _ = timeout(rest, until(context, &guests::is_due)).await;
             until(context, &is_due).await;
         };
         tokio::select! {
@@ -78,22 +77,28 @@ pub(super) async fn run(job: &Job) {
         }
         let work = async {
             let started = Instant::now();
-            // The lines of a regrouped order follow it in the same pass.
-            let moved = regrouped.regroup(context).await;
-            let placed = place_all(context, &placement, &mut finished).await;
-            // Nothing waits for a table that cannot be redefined.
-            let is_stuck = matches!(&moved, Err(error) if error.kind() == ErrorKind::Invalid);
-            let catalog = context.catalog();
-            let is_defined = is_stuck || catalog.table_to_regroup().is_none();
-            if placed.is_ok() && is_defined && regrouped.changed(&catalog).is_empty() {
-                placement.publish_regrouped(catalog.applied);
-            }
-            let outcome = placed.and(moved);
+            let outcome = pass(context, &placement, &mut finished).await;
             rest = (started.elapsed() * REST_FACTOR).clamp(REST_MIN, REST_MAX);
             outcome
         };
         job.pass(Duration::ZERO, Box::pin(work)).await;
     }
+}
+
+/// Regroups guests and places children. No step is skipped because an earlier one has failed.
+async fn pass(
+    context: &Context,
+    placement: &ChildPlacement,
+    finished: &mut FinishedRounds,
+) -> Result<()> {
+    context.leads().await;
+    let defined = CatalogService::new(context.clone()).regroup_guests().await;
+    let catalog = context.catalog();
+    let regrouped = guests::move_rows(context, &catalog).await;
+    // The lines of a regrouped order follow it before it is read.
+    place_all(context, placement, finished).await?;
+    guests::finish(context, &catalog, &regrouped?).await?;
+    defined
 }
 
 /// The child tables that can need a round, by parent. An empty one needs it once rows' `_origin`
@@ -132,7 +137,6 @@ async fn place_all(
     placement: &ChildPlacement,
     finished: &mut FinishedRounds,
 ) -> Result<()> {
-    context.leads().await;
     let term = context.raft.leadership().borrow().term;
     let counts_waiting = placement.is_awaited();
     let catalog = context.catalog();

@@ -154,3 +154,31 @@ fn regroup_with_a_kill(tables: &str) -> Result<()> {
     shop.apply(&[EVENT])?;
     expect_totals(&shop, 60, 20)
 }
+
+#[test]
+fn an_event_is_not_read_until_its_guests_are_regrouped() -> Result<()> {
+    if !has_crash_points()? {
+        println!("skipped: needs the binary with feature failpoints");
+        return Ok(());
+    }
+    let mut shop = Shop::start(&[EVENTS])?;
+    load(&shop, "first.csv", &export(20, 1), "--yes")?;
+    shop.server.process().stop()?;
+    shop.server.relaunch(Some("job.fails=return(children)"))?;
+    shop.server.wait_ready()?;
+    shop.apply(&[EVENT])?;
+    let chart = "events --metric=purchase.orders --from=2025-03-01 --to=2025-03-02";
+    let sql = "SELECT count(DISTINCT occurrence) FROM purchase";
+    let errors = std::thread::scope(|scope| {
+        let sql = scope.spawn(|| shop.client.ask(&["sql", sql]));
+        let chart = shop.client.ask(&Vec::from_iter(chart.split(' ')));
+        [chart, sql.join().expect("no panic")].map(Result::unwrap_err)
+    });
+    for error in errors {
+        assert!(error.to_string().contains("not yet grouped"), "{error}");
+    }
+    assert_eq!(shop.sql("SELECT count(*) AS n FROM sales")?, "60");
+    assert_eq!(shop.client.count("EXISTS (SELECT 1 FROM purchase)")?, 1);
+    shop.server.restart()?;
+    expect_totals(&shop, 60, 20)
+}

@@ -1,12 +1,11 @@
 //! The checks that every change of definitions passes, whether it is planned, applied or approved.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Message,
     catalog::{ApplyDocuments, Change, ChangeKind, Outcome, RequestId},
-    message,
 };
 
 use super::{
@@ -24,14 +23,14 @@ use super::{
 use crate::{
     error::Result,
     service::{
-        approval::rules::Approvals, authz::View, read::child_placement::guests_regrouped_within,
+        approval::rules::Approvals,
+        authz::View,
+        read::guest_grouping::{GROUPING_TIMEOUT, ungrouped_after},
     },
 };
 
 /// The maximum number of attempts to apply a change while other clients change definitions.
 const ATTEMPTS: u32 = 8;
-/// The wait for regrouped guests, which must end well before a client's deadline of 30 s.
-const REGROUPING_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A valid change that the caller has the permissions for.
 pub(super) struct CheckedChange {
@@ -114,35 +113,28 @@ impl CatalogService {
         let checked = self.check_change(drafts, Purpose::Apply).await?;
         checked.approvals.require_none()?;
         self.context.reaches(checked.documents.level()).await;
-        let mut warnings = checked.warnings;
-        let (index, changes) = self
-            .define_and_wait(checked.documents, request, &mut warnings)
-            .await?;
+        let (index, changes) = self.define_and_wait(checked.documents, request).await?;
         if changes.iter().any(is_campaign_edit) {
             adopt_edits(&self.context).boxed().await;
         }
-        Ok((index, changes, warnings))
+        Ok((index, changes, checked.warnings))
     }
 
-    /// Commits checked definitions, and waits until the orders that they define count once.
+    /// Commits checked definitions, and waits briefly until their orders count once.
     pub(super) async fn define_and_wait(
         &self,
         documents: ApplyDocuments,
         request: RequestId,
-        warnings: &mut Vec<Message>,
     ) -> Result<(LogIndex, Vec<Change>)> {
         let changes_events = !(documents.business_events.is_empty() && documents.tables.is_empty());
         let (index, changes) = self.context.sequencer.define(documents, request).await?;
         if changes_events {
-            let regrouped = guests_regrouped_within(&self.context, index, REGROUPING_TIMEOUT);
-            if !regrouped.boxed().await || self.context.catalog().table_to_regroup().is_some() {
-                warnings.push(message!(
-                    "guests_pending",
-                    "the rows of guests are still being grouped by their orders, so some orders \
-                     count twice: apply the definitions again to wait for them"
-                ));
-            }
-            orders_matched(&self.context).await;
+            let catalog = self.context.catalog();
+            let tables = Vec::from_iter(catalog.tables.keys());
+            ungrouped_after(&self.context, &tables, GROUPING_TIMEOUT)
+                .boxed()
+                .await;
+            orders_matched(&self.context, self.context.catalog().applied).await;
         }
         Ok((index, changes))
     }

@@ -1,7 +1,7 @@
 //! Keeps the matched orders of business events current (ADR 143).
 //!
-//! The leader compares an event again after its definition or its rows have changed. A request that
-//! changes small tables waits for that, and a job does it for the others.
+//! The leader compares an event again after its definition or its rows have changed. A load, an undo
+//! and an apply wait for that, and a job does it after other writes.
 
 use std::{
     collections::BTreeMap,
@@ -23,8 +23,6 @@ use crate::{
     service::{
         Context,
         read::{
-            event_checks::stored_rows,
-            internal_sql::SMALL_ROWS_MAX,
             line_searches::last_write,
             order_matches::{can_match, matched_orders},
             point::{ReadPoint, ReadRequest},
@@ -33,7 +31,7 @@ use crate::{
 };
 
 /// The longest time that a request waits.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// The job's pause after a comparison of an event, as a multiple of that comparison's duration.
 const PAUSE_FACTOR: u32 = 30;
 
@@ -71,15 +69,13 @@ fn tables_of(catalog: &Catalog, event: &BusinessEvent) -> Vec<TableSchema> {
         .collect()
 }
 
-/// Waits briefly until the events with small tables have matched their current rows. After a
-/// failure or a timeout, the job does it.
+/// Waits until the events have matched their rows as of `through`, or have failed to. Returns false
+/// after a timeout; the comparison then continues.
 #[tagma_macros::boxed]
-pub(crate) async fn orders_matched(context: &Context) {
-    let catalog = context.catalog();
-    let events = matching_events(&catalog).into_iter();
-    let small = events.filter(|event| stored_rows(&catalog, event) <= SMALL_ROWS_MAX);
-    let small = Vec::from_iter(small.map(|event| event.name.clone()));
-    let _left_to_the_job = timeout(TIMEOUT, match_events(context, small, false)).await;
+pub(crate) async fn orders_matched(context: &Context, through: LogIndex) -> bool {
+    let context = context.clone();
+    let matching = tokio::spawn(async move { match_events(&context, Some(through)).await });
+    timeout(TIMEOUT, matching).await.is_ok()
 }
 
 /// One pass of the job.
@@ -88,15 +84,15 @@ pub(crate) async fn orders_matched(context: &Context) {
 /// Those of the workers and of the sequencer.
 #[tagma_macros::boxed]
 pub(crate) async fn match_orders(context: &Context) -> Result<()> {
-    let catalog = context.catalog();
-    let names = matching_events(&catalog)
-        .into_iter()
-        .map(|event| event.name.clone());
-    match_events(context, names.collect(), true).await
+    match_events(context, None).await
 }
 
-/// With `pauses`, events that were compared recently are skipped.
-async fn match_events(context: &Context, names: Vec<Name>, pauses: bool) -> Result<()> {
+/// `awaited` is the last change that a request waits for. Without one, events that were compared
+/// recently are skipped.
+async fn match_events(context: &Context, awaited: Option<LogIndex>) -> Result<()> {
+    let catalog = context.catalog();
+    let events = matching_events(&catalog).into_iter();
+    let names = Vec::from_iter(events.map(|event| event.name.clone()));
     let system = context.acting_for(Arc::default());
     let comparisons = context.state::<Comparisons>();
     let mut outcome = Ok(());
@@ -108,14 +104,13 @@ async fn match_events(context: &Context, names: Vec<Name>, pauses: bool) -> Resu
             continue;
         };
         let is_current = last.as_ref().is_some_and(|last| {
-            let is_paused = pauses && Instant::now() < last.repeat_at;
-            last.sources == event.sources
-                && last.tables == tables_of(&catalog, event)
-                && (is_paused
-                    || last
-                        .index
-                        .as_ref()
-                        .is_ok_and(|index| last_write(&catalog, event) <= *index))
+            let is_paused = Instant::now() < last.repeat_at;
+            let has_rows = match (&last.index, awaited) {
+                (Ok(index), Some(awaited)) => last_write(&catalog, event).min(awaited) <= *index,
+                (Ok(index), None) => is_paused || last_write(&catalog, event) <= *index,
+                (Err(_), _) => is_paused,
+            };
+            has_rows && last.sources == event.sources && last.tables == tables_of(&catalog, event)
         });
         if !is_current {
             let started = Instant::now();

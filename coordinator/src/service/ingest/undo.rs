@@ -9,7 +9,6 @@ use parking_lot::Mutex;
 use tagma_core::{
     ErrorKind,
     catalog::{ProducerId, RequestId, Undone},
-    schema::TableSchema,
 };
 
 use super::{
@@ -22,7 +21,7 @@ use crate::{
     service::{
         Context,
         identity::{erase::UndoDamage, merge_waiters::MergeWaiters},
-        read::child_placement::{children_placed_within, guests_regrouped_within},
+        read::{child_placement::children_placed_within, guest_grouping::ungrouped_after},
     },
 };
 
@@ -112,15 +111,10 @@ impl IngestService {
         if let Some(settled) = undone.settled {
             let placed = children_placed_within(context, settled, SETTLING_STEP).await?;
             let catalog = context.catalog();
-            let table = catalog
-                .producers
-                .get(&id)
-                .and_then(|one| Load::of(one, one.load_state(id)));
-            let table =
-                table.and_then(|load| catalog.table_at(load.table.as_str(), catalog.applied));
-            let is_regrouped = !table.is_some_and(TableSchema::has_regrouped_guests)
-                || guests_regrouped_within(context, settled, SETTLING_STEP).await;
-            undone.settled = placed.filter(|_| is_regrouped).map(|_| settled);
+            let load = catalog.producers.get(&id).and_then(|one| one.load.as_ref());
+            let tables = Vec::from_iter(load.map(|load| &load.table));
+            let ungrouped = ungrouped_after(context, &tables, SETTLING_STEP).await;
+            undone.settled = placed.filter(|_| ungrouped.is_none()).map(|_| settled);
         }
         context.in_touch()?;
         let catalog = context.catalog();

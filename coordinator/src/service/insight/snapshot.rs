@@ -16,11 +16,13 @@ use tagma_insight::{AudienceSql, PreparedQuery, Result};
 use super::audience_sql::RestrictedSql;
 use crate::{
     error::Error,
-    query::{Question, Router},
+    query::Question,
     service::{
+        Context,
         host::NodeSnapshot,
         read::{
             currencies,
+            guest_grouping::require_grouped_guests,
             internal_sql::{select, select_with_guests},
             selections,
         },
@@ -85,8 +87,8 @@ impl tagma_insight::Snapshot for NodeSnapshot {
 
     async fn prepare(&self, sets: &Bound) -> Result<Box<dyn PreparedQuery>> {
         let question = selections::question(&self.context, &self.point, sets).await?;
-        let router = self.context.router.clone();
-        Ok(Box::new(RoutedQuery { router, question }))
+        let context = self.context.clone();
+        Ok(Box::new(RoutedQuery { context, question }))
     }
 
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
@@ -103,16 +105,23 @@ impl tagma_insight::Snapshot for NodeSnapshot {
     }
 }
 
-/// A request to the shards with the router that sends it.
+/// A request to the shards with the coordinator that sends it.
 pub(in crate::service) struct RoutedQuery {
-    pub(in crate::service) router: Router,
+    pub(in crate::service) context: Context,
     pub(in crate::service) question: Question,
 }
 
 #[tagma_macros::async_impl]
 impl PreparedQuery for RoutedQuery {
     async fn tally(&self, spec: &TallySpec) -> Result<(Tally, Vec<Warning>)> {
-        let answer = self.router.tally(&self.question, spec).await?;
+        if let Some(events) = spec.keys.as_ref().and_then(|keys| keys.events.as_ref()) {
+            let branches = events.branches().filter(|branch| branch.counts_guests);
+            let sources = branches.flat_map(|branch| &branch.rows.sources);
+            let stored = sources.flat_map(|source| source.table.stored_tables());
+            let tables = Vec::from_iter(stored.map(|table| &table.name));
+            require_grouped_guests(&self.context, &tables, self.question.index).await?;
+        }
+        let answer = self.context.router.tally(&self.question, spec).await?;
         Ok((answer.tally, answer.warnings))
     }
 }

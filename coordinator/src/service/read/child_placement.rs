@@ -106,8 +106,6 @@ pub(crate) struct ChildPlacement {
     /// The highest index that a request has waited for.
     requested: watch::Sender<LogIndex>,
     placed: watch::Sender<PlacedChildren>,
-    /// The index up to which guests are grouped by their orders, and their children have followed.
-    regrouped: watch::Sender<LogIndex>,
     /// The last version that the children have followed, by parent table.
     versions: Mutex<BTreeMap<Name, PlacedVersion>>,
 }
@@ -134,10 +132,6 @@ impl ChildPlacement {
 
     pub(crate) fn publish(&self, placed: PlacedChildren) {
         self.placed.send_replace(placed);
-    }
-
-    pub(crate) fn publish_regrouped(&self, through: LogIndex) {
-        self.regrouped.send_replace(through);
     }
 
     /// Records that the children of `parent` have followed its `version` by the index `since`.
@@ -254,27 +248,6 @@ pub(in crate::service) async fn children_placed_within(
         () = context.leaving.cancelled() => Ok(None),
         () = tokio::time::sleep(timeout) => Ok(None),
     }
-}
-
-/// Whether guests are grouped by their orders as of `through`, after waiting at most `timeout`.
-pub(in crate::service) async fn guests_regrouped_within(
-    context: &Context,
-    through: LogIndex,
-    timeout: Duration,
-) -> bool {
-    let catalog = context.catalog();
-    let mut tables = catalog.tables.values().filter_map(|table| table.current());
-    if !tables.any(TableSchema::has_regrouped_guests) && catalog.table_to_regroup().is_none() {
-        return true;
-    }
-    let placement = ChildPlacement::shared(context);
-    let regrouped = async {
-        // This starts a pass, even if no rows are due to move.
-        placement.until_placed(through).await;
-        let mut regrouped = placement.regrouped.subscribe();
-        regrouped.wait_for(|index| *index >= through).await.is_ok()
-    };
-    tokio::time::timeout(timeout, regrouped).await == Ok(true)
 }
 
 /// [`children_placed_within`], for a request that cannot report progress.

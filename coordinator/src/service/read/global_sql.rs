@@ -28,12 +28,16 @@ use tagma_sql::{
 };
 
 use super::{
-    child_placement::is_with_parent, refusals::scope_for_training, sql_metrics::declare_metrics,
+    child_placement::is_with_parent, guest_grouping::require_grouped_guests,
+    refusals::scope_for_training, sql_metrics::declare_metrics,
 };
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},
-    service::{Context, staging::derived_tables::is_named_in},
+    service::{
+        Context,
+        staging::derived_tables::{has_word, is_named_in},
+    },
 };
 
 /// The tables, tags and settings that a SQL query sees at one log index.
@@ -207,6 +211,12 @@ impl SqlSnapshot {
         let runtime = threads.sql().clone();
         let stop = runtime.stop_after(limit);
         let (planned, summary) = self.expanded(context, asked, &stop).await?;
+        if self.reads_guests && self.within.is_none() {
+            let events = self.events.iter();
+            let named = events.filter(|event| has_word(&planned.sql, event.name.as_str()));
+            let tables = Vec::from_iter(named.flat_map(BusinessEvent::tables));
+            require_grouped_guests(context, &tables, self.index).await?;
+        }
         if self.counts_usage {
             let tags = self.published.iter().map(|slot| &slot.name);
             context

@@ -9,6 +9,7 @@ pub(super) mod event_notices;
 mod excluded_lines;
 pub(super) mod freshness;
 pub(super) mod global_sql;
+pub(super) mod guest_grouping;
 pub(super) mod internal_sql;
 pub(super) mod line_searches;
 pub(super) mod order_matches;

@@ -23,7 +23,7 @@ pub(in crate::service) fn is_named_in(table: &TableSchema, sql: &str) -> bool {
 }
 
 /// Whether `word` occurs in `text` other than as a part of a longer name.
-fn has_word(text: &str, word: &str) -> bool {
+pub(in crate::service) fn has_word(text: &str, word: &str) -> bool {
     let is_in_name = |one: char| one.is_alphanumeric() || one == '_';
     text.match_indices(word).any(|(start, _)| {
         !text[..start].ends_with(is_in_name) && !text[start + word.len()..].starts_with(is_in_name)

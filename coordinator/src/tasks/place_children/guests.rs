@@ -1,20 +1,20 @@
 //! Brings the rows of each guest's order together, in a table whose `guests.by` splits the orders
 //! of a purchase (ADR 135). The rows move as children do, by being written again.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use tagma_core::{
-    LogIndex,
-    catalog::Catalog,
+    catalog::{Catalog, Command},
     row_changes::RowSet,
-    schema::{Guests, MaxAge, Name, TableSchema},
+    schema::Name,
 };
 use tagma_journal::MisplacedGuests;
 
 use super::copies::copy_rows;
 use crate::{
     error::Result,
-    service::{CatalogService, Context},
+    proposal::propose_accepted,
+    service::{Context, GuestGrouping},
 };
 
 /// The maximum number of rows that one pass moves in a table, because loads wait for this job.
@@ -22,73 +22,60 @@ const PASS_ROWS_MAX: usize = 262_144;
 /// How long a pass waits for the shards to apply an entry.
 const SERVED_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The changes after which misplaced rows can become visible. A write is not among them, because
-/// the sequencer places its rows.
-#[derive(PartialEq, Eq)]
-struct GuestVersion {
-    guests: Option<Guests>,
-    ranking_rule: String,
-    /// The last undo, replacement or replay of dead letters.
-    reranked: Option<LogIndex>,
-    max_age: Option<MaxAge>,
+/// Whether a table must be redefined, or searched for misplaced rows.
+pub(super) fn is_due(catalog: &Catalog) -> bool {
+    catalog.table_to_regroup().is_some() || outdated(catalog).next().is_some()
 }
 
-/// The version of each regrouped table after its last pass in this term.
-#[derive(Default)]
-pub(super) struct RegroupedTables(BTreeMap<Name, GuestVersion>);
+fn outdated(catalog: &Catalog) -> impl Iterator<Item = &Name> {
+    let names = catalog.tables.keys();
+    names.filter(|table| GuestGrouping::is_outdated(catalog, table))
+}
 
-impl GuestVersion {
-    fn of(catalog: &Catalog, table: &TableSchema) -> Self {
-        Self {
-            guests: table.guests.clone(),
-            ranking_rule: table.ranking_rule(),
-            reranked: catalog.reranked.get(&table.name).copied(),
-            max_age: table.max_age,
+/// Moves the next misplaced rows of each table. Returns the tables that have no more.
+#[tagma_macros::boxed]
+pub(super) async fn move_rows(context: &Context, catalog: &Catalog) -> Result<Vec<Name>> {
+    let shards = Vec::from_iter(catalog.shards.keys().copied());
+    let mut finished = Vec::new();
+    let tables = outdated(catalog).filter_map(|name| catalog.tables[name].current());
+    let tables = Vec::from_iter(tables);
+    for table in tables {
+        context.served_at(catalog.applied, SERVED_TIMEOUT).await?;
+        let reader = MisplacedGuests::new(catalog, table);
+        let reader = context.router.read_keys(catalog, &shards, reader).await?;
+        let next = Vec::from_iter(reader.finish().iter().take(PASS_ROWS_MAX));
+        if !next.is_empty() {
+            let mut grouping = GuestGrouping::of(catalog, &table.name);
+            grouping.is_moving = true;
+            store(context, &table.name, grouping).await?;
+            let written = copy_rows(context, table, table, &RowSet::of(&next)).await?;
+            context.served_at(written, SERVED_TIMEOUT).await?;
+        }
+        if next.len() < PASS_ROWS_MAX {
+            finished.push(table.name.clone());
         }
     }
+    Ok(finished)
 }
 
-impl RegroupedTables {
-    /// Whether [`Self::regroup`] has work.
-    pub(super) fn is_due(&self, catalog: &Catalog) -> bool {
-        catalog.table_to_regroup().is_some() || !self.changed(catalog).is_empty()
-    }
-
-    /// The regrouped tables that may have misplaced rows.
-    pub(super) fn changed<'a>(&self, catalog: &'a Catalog) -> Vec<&'a TableSchema> {
-        let tables = catalog.tables.values().filter_map(|table| table.current());
-        let regrouped = tables.filter(|table| table.has_regrouped_guests());
-        regrouped
-            .filter(|table| self.0.get(&table.name) != Some(&GuestVersion::of(catalog, table)))
-            .collect()
-    }
-
-    /// Redefines the tables that need it, and moves their misplaced rows.
-    #[tagma_macros::boxed]
-    pub(super) async fn regroup(&mut self, context: &Context) -> Result<()> {
-        context.leads().await;
-        // After an error, the tables that are already redefined still move.
-        let defined = CatalogService::new(context.clone()).regroup_guests().await;
+/// Lets the `tables` be read again. They were searched at the index of `searched`.
+pub(super) async fn finish(context: &Context, searched: &Catalog, tables: &[Name]) -> Result<()> {
+    for table in tables {
         let catalog = context.catalog();
-        let shards = Vec::from_iter(catalog.shards.keys().copied());
-        for table in self.changed(&catalog) {
+        let mut grouping = GuestGrouping::of(&catalog, table);
+        if grouping.is_moving {
+            grouping.is_moving = false;
+            grouping.readable_from = catalog.applied;
             context.served_at(catalog.applied, SERVED_TIMEOUT).await?;
-            let reader = MisplacedGuests::new(&catalog, table);
-            let due = context
-                .router
-                .read_keys(&catalog, &shards, reader)
-                .await?
-                .finish();
-            let next = Vec::from_iter(due.iter().take(PASS_ROWS_MAX));
-            if !next.is_empty() {
-                let written = copy_rows(context, table, table, &RowSet::of(&next)).await?;
-                context.served_at(written, SERVED_TIMEOUT).await?;
-            }
-            if next.len() < PASS_ROWS_MAX {
-                self.0
-                    .insert(table.name.clone(), GuestVersion::of(&catalog, table));
-            }
         }
-        defined
+        grouping.checked = searched.applied;
+        store(context, table, grouping).await?;
     }
+    Ok(())
+}
+
+async fn store(context: &Context, table: &Name, grouping: GuestGrouping) -> Result<()> {
+    let command = Command::ChangeRecords(vec![grouping.put(table)]);
+    propose_accepted(&context.raft, command, None).await?;
+    Ok(())
 }

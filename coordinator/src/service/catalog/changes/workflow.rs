@@ -230,7 +230,7 @@ impl CatalogService {
             documents.planned = Some(catalog.defined);
             documents.records.push(request.put());
             return self
-                .define_and_wait(documents, random_request(), &mut Vec::new())
+                .define_and_wait(documents, random_request())
                 .await
                 .map(drop);
         }

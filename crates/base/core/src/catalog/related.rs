@@ -144,29 +144,31 @@ impl Catalog {
         }
     }
 
-    /// A table whose `guests.by` splits the orders of a purchase across slots, with `regrouped_by`
-    /// set to the key of those orders; `None` if there is no such table.
+    /// The first table for which [`Self::regrouped`] has a new definition, and that definition.
     pub fn table_to_regroup(&self) -> Option<TableSchema> {
-        let mut tables = self
-            .current_tables()
-            .filter(|_| self.level >= SAFE_DEFAULTS_LEVEL);
-        tables.find_map(|table| {
-            // In a table that has lost its keys, an undo would bring back the copied rows.
-            let can_move = table.time.is_some()
-                && (table.has_table_keys() || self.table_keys_end(&table.name).is_none());
-            let guests = table.guests.as_ref().filter(|_| can_move)?;
-            let key = self.order_key(table)?;
-            let is_divided = guests.columns().iter().any(|name| !key.contains(name));
-            let has_name_clash = table
-                .source_columns()
-                .any(|one| one.name.as_str() == ARRIVAL);
-            (is_divided && !has_name_clash).then(|| TableSchema {
-                guests: Some(Guests {
-                    regrouped_by: key,
-                    ..guests.clone()
-                }),
-                ..table.clone()
-            })
+        self.current_tables()
+            .find_map(|table| self.regrouped(table))
+    }
+
+    /// If the `guests.by` of `table` splits the orders of a purchase across slots, the table with
+    /// `regrouped_by` set to the key of those orders.
+    pub fn regrouped(&self, table: &TableSchema) -> Option<TableSchema> {
+        // In a table that has lost its keys, an undo would bring back the copied rows.
+        let can_move = self.level >= SAFE_DEFAULTS_LEVEL
+            && table.time.is_some()
+            && (table.has_table_keys() || self.table_keys_end(&table.name).is_none());
+        let guests = table.guests.as_ref().filter(|_| can_move)?;
+        let key = self.order_key(table)?;
+        let is_divided = guests.columns().iter().any(|name| !key.contains(name));
+        let has_name_clash = table
+            .source_columns()
+            .any(|one| one.name.as_str() == ARRIVAL);
+        (is_divided && !has_name_clash).then(|| TableSchema {
+            guests: Some(Guests {
+                regrouped_by: key,
+                ..guests.clone()
+            }),
+            ..table.clone()
         })
     }
 

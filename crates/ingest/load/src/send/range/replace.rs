@@ -10,6 +10,7 @@ use super::{
     messages::{combined, held},
 };
 use crate::{
+    merges_landed,
     send::{
         load_files::{Run, Scanned},
         next_file::{TableHistory, deletions_denied},
@@ -163,7 +164,14 @@ impl Run<'_> {
                 );
                 return Err(Failure::local(ErrorKind::Invalid, message));
             }
-            connection.wait_served(replaced.log_index).await?;
+            let progress = self.session.progress;
+            merges_landed(
+                connection,
+                progress,
+                table.name.as_str(),
+                replaced.log_index,
+            )
+            .await?;
             if let Some(change) = &mut change {
                 change.deleted = replaced.deleted;
             }
