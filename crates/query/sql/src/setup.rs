@@ -9,7 +9,7 @@ use crate::blocks::BlockCache;
 use crate::global::{GroupStore, PlanCache};
 use crate::person_rows::PLAN_READERS;
 use crate::run::BlockReader;
-use crate::runtime::{Extension, SqlRuntime, SqlRuntimeOptions};
+use crate::runtime::{SqlRuntime, SqlRuntimeOptions};
 use crate::tag_run::RecentOutlines;
 
 impl SqlRuntime {
