@@ -45,6 +45,7 @@ const KINDS: [&str; 15] = [
 
 /// One declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[allow(clippy::large_enum_variant, reason = "a request has few documents")]
 pub enum Document {
     /// An identifier type.
     Identifier(IdentifierSpec),

@@ -150,14 +150,11 @@ pub(crate) async fn record_nested_types(
             nested_type,
             scale: 0,
         };
-        if let Err(failure) = connection.widen_column(request).await {
-            if !matches!(
-                failure.kind(),
-                ErrorKind::Invalid | ErrorKind::PermissionDenied
-            ) {
-                return Err(failure);
+        if let Err(error) = connection.widen_column(request).await {
+            if !matches!(error.kind, ErrorKind::Invalid | ErrorKind::PermissionDenied) {
+                return Err(error.into());
             }
-            warnings.push(format!("{problem}: {failure}"));
+            warnings.push(format!("{problem}: {}", Failure::from(error)));
         }
     }
     Ok(warnings)
