@@ -123,7 +123,7 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
             .beside("429 responses", pass.rejections as f64)
             .beside("server peak MB", pass.peak_mb),
     );
-    report.add(live_delay(subject, &pass)?);
+    report.add(live_delay(&pass)?);
     pass.cluster.stop()?;
     report.add(webhook_rate(subject, scale)?);
     Ok(())
@@ -329,7 +329,7 @@ fn post(address: &str, target: &str, headers: &str, body: &str) -> Result<u64> {
 }
 
 /// The time from sending an event to the first count of a live tag that includes it.
-fn live_delay(subject: &Subject, pass: &Pass) -> Result<Figure> {
+fn live_delay(pass: &Pass) -> Result<Figure> {
     pass.cluster.client.apply(LIVE_TAG)?;
     let count = || pass.cluster.client.count("pings = 1");
     let mut delays = Vec::new();
