@@ -8,13 +8,16 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use tagma_core::{ErrorKind, Value};
 use tagma_delivery::{
-    Consent, Outcome,
+    Outcome,
     campaign::{CampaignInfo, CampaignSpec, CampaignState},
-    task::{TaskQuery, TaskViewer},
+    task::TaskQuery,
 };
 use tokio::time::sleep;
 
-use crate::host::{Cluster, Faults, SetConsent, address, oneid, until};
+use crate::{
+    erasure::admin,
+    host::{Cluster, Faults, address, oneid, until},
+};
 
 /// Long enough for `wait: 1d`, which ends on a whole minute.
 pub(crate) const DAY: Duration = Duration::from_secs(86_400 + 60);
@@ -178,11 +181,7 @@ async fn the_fallback_reaches_the_unreachable_but_not_the_opted_out() {
             .set_text(number, "second", &address(100 + number))
     });
     cluster.service().rejected.insert(address(1));
-    let engine = cluster.engine();
-    engine
-        .set_consent("", "main", Consent::OptedOut, &[address(2)], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &[address(2)]).await;
     let mut step = send("a");
     step["send"]["fallback"] = json!({"channel": "other", "content": {"text": "b"}});
     start(&cluster, json!({"steps": [step]})).await;
@@ -395,10 +394,7 @@ async fn crashes_and_timeouts_repeat_and_lose_nothing() {
         let everyone = Vec::from_iter(0..60);
         assert_eq!(rows(&cluster, "entered", ""), everyone, "seed {seed}");
         assert_eq!(rows(&cluster, "task_assigned", ""), everyone, "seed {seed}");
-        let viewer = TaskViewer {
-            sees_all: true,
-            ..TaskViewer::default()
-        };
+        let viewer = admin();
         let tasks = cluster
             .engine()
             .list_tasks(&viewer, &TaskQuery::default())

@@ -8,7 +8,7 @@ use tagma_delivery::{Consent, channel::UnsubscribeScope};
 
 use crate::{
     checks::{check_send, summary},
-    host::{Cluster, SetConsent, address, oneid, until},
+    host::{Cluster, address, oneid, until},
     sends::slow_cluster,
 };
 
@@ -31,11 +31,7 @@ async fn an_opt_out_stops_every_message_that_has_not_left() {
             Vec::from_iter((0..30).map(address)),
             cluster.service().calls.len(),
         );
-        cluster
-            .engine()
-            .set_consent("", "main", Consent::OptedOut, &all, &[])
-            .await
-            .unwrap();
+        cluster.opt_out("main", &all).await;
         check_send(&cluster, &id).await;
         let expected = format!("accepted {}, skipped/opted_out {}", 2 * left, 30 - 2 * left);
         assert_eq!(summary(&cluster.view(&id)), expected);
@@ -47,15 +43,9 @@ async fn an_opt_out_wins_in_a_merge_and_survives_its_reversal() {
     let cluster = slow_cluster(3).await;
     let engine = cluster.engine();
     let addresses = [address(0).to_uppercase(), "not an address".to_owned()];
-    let counts = engine
-        .set_consent("", "main", Consent::OptedOut, &addresses, &[])
-        .await
-        .unwrap();
+    let counts = cluster.opt_out("main", &addresses).await;
     assert_eq!((counts.recorded, counts.unusable), (1, 1));
-    engine
-        .set_consent("", "main", Consent::OptedIn, &[address(1)], &[])
-        .await
-        .unwrap();
+    cluster.opt_in("main", &[address(1)]).await;
     cluster.people().merge(0, 1);
     assert_eq!(
         engine
@@ -154,18 +144,10 @@ async fn an_unsubscribe_link_is_signed_and_follows_its_person() {
     // The survivor's tag no longer shows the address that opted out.
     cluster.people().merge(0, 1);
     assert_eq!(reached(&cluster).await, [address(2)]);
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedIn, &[address(0)], &[])
-        .await
-        .unwrap();
+    cluster.opt_in("main", &[address(0)]).await;
     // The address can be someone else's by now.
     assert_eq!(reached(&cluster).await, [address(2)]);
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedIn, &[], &[oneid(1)])
-        .await
-        .unwrap();
+    cluster.opt_in_people("main", &[oneid(1)]).await;
     assert_eq!(reached(&cluster).await, [address(1), address(2)]);
 }
 
@@ -174,11 +156,9 @@ async fn a_person_without_a_usable_address_can_opt_out() {
     let cluster = slow_cluster(1).await;
     cluster.people().add_contact(0, "not an address", "amy");
     cluster.people().set_text(1, "name", "Li");
-    let (engine, people) = (cluster.engine(), [oneid(0), oneid(1)]);
-    engine
-        .set_consent("", "main", Consent::OptedOut, &[], &people)
-        .await
-        .unwrap();
+    let engine = cluster.engine();
+    let people = [oneid(0), oneid(1)];
+    cluster.opt_out_people("main", &people).await;
     assert_eq!(
         engine
             .address_consent("main", &address(0))
@@ -190,21 +170,14 @@ async fn a_person_without_a_usable_address_can_opt_out() {
     assert_eq!(summary(&view), "skipped/opted_out 2");
     cluster.people().add([1]);
     assert!(reached(&cluster).await.is_empty());
-    engine
-        .set_consent("", "main", Consent::OptedIn, &[], &people[1..])
-        .await
-        .unwrap();
+    cluster.opt_in_people("main", &people[1..]).await;
     assert_eq!(reached(&cluster).await, [address(1)]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_merge_during_a_send_brings_its_opt_out() {
     let cluster = slow_cluster(30).await;
-    cluster
-        .engine()
-        .set_consent("", "main", Consent::OptedOut, &[address(0)], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &[address(0)]).await;
     let id = cluster.deliver(json!({})).await;
     until(|| !cluster.service().calls.is_empty()).await;
     cluster.people().merge(0, 29);
@@ -229,11 +202,7 @@ async fn an_opt_out_covers_every_spelling_of_its_address() {
     ] {
         let cluster = slow_cluster(0).await;
         cluster.people().add_contact(0, stored, "amy");
-        let (engine, addresses) = (cluster.engine(), [opted_out.to_owned()]);
-        engine
-            .set_consent("", "main", Consent::OptedOut, &addresses, &[])
-            .await
-            .unwrap();
+        cluster.opt_out("main", &[opted_out.to_owned()]).await;
         let expected = Vec::from_iter((!is_same).then_some(stored));
         assert_eq!(reached(&cluster).await, expected, "{stored}");
     }

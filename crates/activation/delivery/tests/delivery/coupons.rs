@@ -4,16 +4,14 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use tagma_channels::ChannelError;
-use tagma_core::{
-    ErrorKind, Value,
-    catalog::{Expected, RETENTION_KEY, RecordChange, RetentionSettings},
-};
+use tagma_core::{ErrorKind, Value};
 use tagma_delivery::{Action, DeliveryState, coupon::HolderQuery};
 use tokio::time::sleep;
 
 use crate::{
     campaigns::{self, DAY},
     checks::summary,
+    expiry::retain,
     host::{Cluster, Reply, address, oneid},
     sends::{control, slow_cluster},
 };
@@ -271,15 +269,7 @@ async fn an_issued_code_outlives_its_delivery_and_its_pool() {
     assert_eq!(counts(&cluster, "other"), [1, 0, 0, 0]);
     let id = cluster.deliver(gift()).await;
     cluster.finished(&id).await;
-    let settings = RetentionSettings {
-        deliveries: Some("1d".parse().unwrap()),
-        ..RetentionSettings::default()
-    };
-    cluster.commit(&[RecordChange::put(
-        RETENTION_KEY,
-        Expected::Any,
-        settings.to_body(),
-    )]);
+    retain(&cluster, "1d", None);
     cluster.skip(2 * DAY).await;
     assert!(cluster.engine().delivery(&id).is_err());
     cluster.restart();

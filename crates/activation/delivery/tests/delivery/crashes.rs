@@ -7,7 +7,7 @@ use tagma_delivery::{Action, Consent, DeliveryState, Engine, LedgerEntry, Outcom
 
 use crate::{
     checks::check_send,
-    host::{Cluster, Faults, SetConsent, address, oneid, until},
+    host::{Cluster, Faults, address, oneid, set_consent, until},
 };
 
 /// People `0..count`. Every 11th has opted out, 1 and 2 share an address, and 3 is rejected.
@@ -204,9 +204,7 @@ async fn acknowledged_consent_survives_kills_and_compaction() {
     for step in 0..150 {
         let addresses = [address(step % 50)];
         let set = async |engine: Arc<Engine>| {
-            engine
-                .set_consent("", "main", choice(step), &addresses, &[])
-                .await
+            set_consent(&engine, "main", choice(step), &addresses, &[]).await
         };
         cluster.retry(set).await;
     }

@@ -15,7 +15,7 @@ use crate::{
     syncs::{outside, set_vip, spec, sync_cluster},
 };
 
-fn retain(cluster: &Cluster, deliveries: &str, tasks: Option<&str>) {
+pub(crate) fn retain(cluster: &Cluster, deliveries: &str, tasks: Option<&str>) {
     let settings = RetentionSettings {
         deliveries: Some(deliveries.parse().unwrap()),
         tasks: tasks.map(|age| age.parse().unwrap()),

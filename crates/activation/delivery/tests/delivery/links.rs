@@ -4,10 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures::future::join_all;
 use serde_json::{Value as Json, json};
-use tagma_core::{
-    ErrorKind, OneId,
-    catalog::{Expected, RETENTION_KEY, RecordChange, RetentionSettings},
-};
+use tagma_core::{ErrorKind, OneId};
 use tagma_delivery::{TestSend, link};
 use tokio::time::sleep;
 
@@ -15,6 +12,7 @@ use crate::{
     campaigns::{self, DAY, SETTLE, cluster_of, control, info, send, start},
     checks::summary,
     erasure::purge,
+    expiry::retain,
     host::{Cluster, Faults, oneid, until},
 };
 
@@ -308,12 +306,7 @@ async fn links_and_clicks_expire_with_their_delivery() {
     cluster.finished(&cluster.deliver(text(LINK)).await).await;
     let token = token(&cluster, 0);
     assert!(click(&cluster, &token).await);
-    let settings = RetentionSettings {
-        deliveries: Some("1d".parse().unwrap()),
-        ..RetentionSettings::default()
-    };
-    let change = RecordChange::put(RETENTION_KEY, Expected::Any, settings.to_body());
-    cluster.commit(&[change]);
+    retain(&cluster, "1d", None);
     cluster.skip(2 * DAY).await;
     assert_eq!(resolve(&cluster, &token), Err(ErrorKind::NotFound));
     let records = cluster.records();

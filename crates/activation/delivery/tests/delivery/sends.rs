@@ -5,12 +5,12 @@ use std::time::Duration;
 use serde_json::json;
 use tagma_channels::ChannelError;
 use tagma_core::{ErrorKind, Value};
-use tagma_delivery::{Action, Consent, DeliveryState, Outcome, TestSend, spec::ChannelDocument};
+use tagma_delivery::{Action, DeliveryState, Outcome, TestSend, spec::ChannelDocument};
 use tokio::time::sleep;
 
 use crate::{
     checks::{check_send, summary},
-    host::{Cluster, Reply, SetConsent, address, oneid, until},
+    host::{Cluster, Reply, address, oneid, until},
 };
 
 /// People `0..count` on a channel that makes one call of two people at a time.
@@ -46,14 +46,8 @@ async fn the_dry_run_predicts_each_rule_of_the_send() {
         .await;
     let engine = cluster.engine();
     let opted_in = [0, 5, 6].map(address);
-    engine
-        .set_consent("", "main", Consent::OptedIn, &opted_in, &[])
-        .await
-        .unwrap();
-    engine
-        .set_consent("", "main", Consent::OptedOut, &[], &[oneid(3)])
-        .await
-        .unwrap();
+    cluster.opt_in("main", &opted_in).await;
+    cluster.opt_out_people("main", &[oneid(3)]).await;
     cluster
         .finished(&cluster.deliver(json!({"audience": "earlier"})).await)
         .await;
@@ -325,10 +319,7 @@ async fn previews_test_sends_and_the_inbox_render_a_persons_tags() {
         engine.send_test("ann", &spec, &test).await.unwrap().0,
         Outcome::Accepted
     );
-    engine
-        .set_consent("", "main", Consent::OptedOut, &[address(9)], &[])
-        .await
-        .unwrap();
+    cluster.opt_out("main", &[address(9)]).await;
     assert_eq!(
         engine.send_test("ann", &spec, &test).await.unwrap().1,
         "opted_out"

@@ -3,13 +3,14 @@
 use serde_json::{Value as Json, json};
 use tagma_core::{
     ErrorKind,
-    catalog::{Expected, RETENTION_KEY, RecordChange, RetentionSettings},
+    catalog::{Expected, RecordChange},
 };
 use tagma_delivery::DeliveryPolicy;
 
 use crate::{
     campaigns::{self, DAY, recipients},
     checks::summary,
+    expiry::retain,
     host::{Cluster, Faults, address, oneid},
 };
 
@@ -55,15 +56,7 @@ async fn earlier_messages_count_through_merges_restarts_and_expiry() {
         "accepted 1, skipped/frequency_cap 2"
     );
 
-    let settings = RetentionSettings {
-        deliveries: Some("1d".parse().unwrap()),
-        ..RetentionSettings::default()
-    };
-    cluster.commit(&[RecordChange::put(
-        RETENTION_KEY,
-        Expected::Any,
-        settings.to_body(),
-    )]);
+    retain(&cluster, "1d", None);
     cluster.delete_channel("main").await.unwrap();
     cluster.people().add([3, 4]);
     cluster.people().merge(0, 3);

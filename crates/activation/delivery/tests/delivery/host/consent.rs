@@ -87,36 +87,23 @@ impl ConsentTables {
     }
 }
 
-pub(crate) trait SetConsent {
-    /// Records a choice that a program reports.
-    async fn set_consent(
-        &self,
-        author: &str,
-        channel: &str,
-        consent: Consent,
-        addresses: &[String],
-        people: &[OneId],
-    ) -> Result<ConsentCounts>;
-}
-
-impl SetConsent for Engine {
-    async fn set_consent(
-        &self,
-        author: &str,
-        channel: &str,
-        consent: Consent,
-        addresses: &[String],
-        people: &[OneId],
-    ) -> Result<ConsentCounts> {
-        let change = ConsentChange {
-            consent,
-            source: Source::Api,
-            topic: "",
-            overrides: None,
-        };
-        self.change_consent(author, channel, change, addresses, people)
-            .await
-    }
+/// Records a choice that a program reports.
+pub(crate) async fn set_consent(
+    engine: &Engine,
+    channel: &str,
+    consent: Consent,
+    addresses: &[String],
+    people: &[OneId],
+) -> Result<ConsentCounts> {
+    let change = ConsentChange {
+        consent,
+        source: Source::Api,
+        topic: "",
+        overrides: None,
+    };
+    engine
+        .change_consent("", channel, change, addresses, people)
+        .await
 }
 
 impl Cluster {
@@ -134,6 +121,10 @@ impl Cluster {
         self.report(channel, Consent::OptedIn, addresses, &[]).await
     }
 
+    pub(crate) async fn opt_in_people(&self, channel: &str, people: &[OneId]) -> ConsentCounts {
+        self.report(channel, Consent::OptedIn, &[], people).await
+    }
+
     async fn report(
         &self,
         channel: &str,
@@ -142,7 +133,7 @@ impl Cluster {
         people: &[OneId],
     ) -> ConsentCounts {
         let engine = self.engine();
-        let counts = engine.set_consent("", channel, consent, addresses, people);
+        let counts = set_consent(&engine, channel, consent, addresses, people);
         counts.await.unwrap()
     }
 }

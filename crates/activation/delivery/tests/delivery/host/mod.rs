@@ -9,6 +9,6 @@ mod service;
 mod term;
 
 pub(crate) use self::cluster::{Cluster, Faults, until};
-pub(crate) use self::consent::{ConsentTables, SetConsent};
+pub(crate) use self::consent::{ConsentTables, set_consent};
 pub(crate) use self::people::{address, oneid};
 pub(crate) use self::service::Reply;
