@@ -10,6 +10,7 @@ use sqlparser::ast::{
 };
 use tagma_core::meanings::MeaningChange;
 use tagma_core::schema::Name;
+use tagma_core::time::parse_date;
 
 use super::calls::as_bool;
 use super::portability::is_never_null;
@@ -64,6 +65,7 @@ pub(in crate::guard) fn translate_default(query: &mut Query) -> Result<DialectCh
             }
             Step::Enter(Node::Expr(expr)) => expand_comparisons(expr, &mut translator.rewriter)?,
             Step::Leave(Node::Expr(expr)) => {
+                read_shifted_date(expr);
                 mark_days(expr, &mut translator.found)?;
                 translator.score_only_values(expr)?;
                 if let Expr::Function(function) = expr {
@@ -79,6 +81,17 @@ pub(in crate::guard) fn translate_default(query: &mut Query) -> Result<DialectCh
         Ok(())
     })?;
     Ok(translator.found)
+}
+
+/// Reads the string in `'2026-03-01' - INTERVAL …` as a date. 神策's SQL shifts its variable so.
+fn read_shifted_date(expr: &mut Expr) {
+    if let Expr::BinaryOp { left, op, right } = expr
+        && matches!(op, BinaryOperator::Plus | BinaryOperator::Minus)
+        && matches!(**right, Expr::Interval(_))
+        && as_string(left).is_some_and(|text| parse_date(text).is_ok())
+    {
+        **left = call("to_date", vec![take(left)]);
+    }
 }
 
 /// Names a column after what was written, not after its translation.
