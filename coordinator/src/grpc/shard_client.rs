@@ -19,7 +19,7 @@ use tagma_proto::{
     channel::{GrpcChannel, errors_as_status},
     pb::shard::v1::{self as pb, shard_service_client::ShardServiceClient},
 };
-use tonic::{Code, Response, Status};
+use tonic::{Response, Status};
 
 use self::trace::with_call_context;
 use super::convert;
@@ -246,7 +246,7 @@ impl ShardCalls for ShardClients {
         let tables = received(self.client(address)?.recent_rows(request).await)?.tables;
         let row = |row: pb::RecentRow| RecentRow {
             at: row.at_unix_us,
-            sequence: row.sequence,
+            sequence: row.sequence.unwrap_or_default(),
             values: row
                 .values
                 .into_iter()
@@ -275,11 +275,7 @@ impl ShardCalls for ShardClients {
             oneid: person.get(),
             plan: codec::encode(plan).into(),
         };
-        let lines = match self.client(address)?.person_lines(request).await {
-            Ok(response) => response.into_inner().lines,
-            Err(status) if status.code() == Code::Unimplemented => None,
-            Err(status) => return Err(error(&status)),
-        };
+        let lines = received(self.client(address)?.person_lines(request).await)?.lines;
         let lines = lines.map(|lines| codec::decode(&lines, "lines of a person"));
         let lines = lines.transpose();
         lines.map_err(|error| Error::wrap(error.kind(), &error))

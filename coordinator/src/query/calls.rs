@@ -114,8 +114,8 @@ pub(crate) struct Recent {
 pub(crate) struct RecentRow {
     /// The value of the table's time column, in UTC microseconds; `None` if it has none.
     pub(crate) at: Option<i64>,
-    /// Its `_seq`, which gives the order of arrival; `None` from a worker of an older version.
-    pub(crate) sequence: Option<i64>,
+    /// Its `_seq`, which gives the order of arrival.
+    pub(crate) sequence: i64,
     /// (column, value as text); null columns are omitted.
     pub(crate) values: Vec<(String, String)>,
 }
@@ -322,8 +322,8 @@ pub(crate) trait ShardCalls: Send + Sync {
         recent: &Recent,
     ) -> Result<Vec<Vec<RecentRow>>>;
     /// The values of each of a person's lines of a business event, followed by the line's `_seq`.
-    /// `None` if SQL must read the lines instead: they are too many or too large, a value cannot be
-    /// computed, or the worker is an older version.
+    /// `None` if SQL must read the lines instead: they are too many or too large, or a value cannot
+    /// be computed.
     async fn person_lines(
         &self,
         address: &str,

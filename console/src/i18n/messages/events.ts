@@ -26,7 +26,6 @@ export default {
     "整单金额（order_amount）在每行明细中重复，不能求和或求平均，请改用金额（amount）",
   events_too_many_distinct: "去重指标的取值过多，请添加筛选条件、取消分组或改用 SQL",
   events_overflow: "结果超过 38 位数字，无法精确计算",
-  events_old_worker: "有计算节点的版本还不支持事件分析，请在升级完成后重试",
   events_buyers_and_split: "按新老客分组时，不能再按列或标签分组",
   events_buyers_need_event: "“{table}”是数据表，只有业务事件才能区分新客和老客",
   week_start: "每周的第一天只能是 monday 或 sunday，不能是“{text}”",

@@ -217,9 +217,9 @@ async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<V
             let read = (context.router).recent_rows(&point.catalog, point.index, &page);
             let read = read.await?.pop().unwrap_or_default();
             let last = read.last().filter(|_| read.len() == PAGE_ROWS as usize);
-            page.before = last.and_then(|row| {
-                let (at, sequence) = (row.at, row.sequence?);
-                Some(RowPosition { at, sequence })
+            page.before = last.map(|row| RowPosition {
+                at: row.at,
+                sequence: row.sequence,
             });
             let values = read.iter().flat_map(|row| &row.values);
             bytes += values.map(|(_, value)| value.len()).sum::<usize>();

@@ -61,7 +61,7 @@ pub(super) async fn follow_parents(
     })
     .await?;
 
-    let stored = BTreeSet::from_iter(rows.iter().filter_map(|row| row.sequence));
+    let stored = BTreeSet::from_iter(rows.iter().map(|row| row.sequence));
     let mut arriving = Vec::new();
     let mut leaving = BTreeSet::new();
     let strays = scan(RelatedRows::Strays { owners: None });
@@ -75,7 +75,7 @@ pub(super) async fn follow_parents(
         Ok(())
     })
     .await?;
-    rows.retain(|row| row.sequence.is_none_or(|seq| !leaving.contains(&seq)));
+    rows.retain(|row| !leaving.contains(&row.sequence));
 
     arriving.sort_unstable();
     let listed = scan(RelatedRows::Listed {
@@ -89,7 +89,7 @@ pub(super) async fn follow_parents(
         });
         rows.push(RecentRow {
             at: None,
-            sequence: Some(seq),
+            sequence: seq,
             values: values.collect(),
         });
         Ok(())

@@ -214,14 +214,8 @@ impl<'a> TrainedModel<'a> {
             ..TallySpec::default()
         };
         let tally = question.tally(&request).await?.0;
-        // An older worker ignores the model, and returns the sizes of the sets instead.
-        let scores = tally.scores.filter(|_| tally.sizes.is_empty());
-        scores
-            .filter(|all| all.histograms.len() == count)
-            .ok_or_else(|| {
-                let message = "a worker is too old to score lookalikes: finish the upgrade first";
-                Error::new(ErrorKind::Conflict, message)
-            })
+        let scores = tally.scores.filter(|all| all.histograms.len() == count);
+        scores.ok_or_else(|| Error::new(ErrorKind::Internal, "the workers returned no scores"))
     }
 
     pub(crate) fn score_spec(&self, select: Option<(i64, i64)>) -> ScoreSpec {

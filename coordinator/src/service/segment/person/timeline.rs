@@ -112,7 +112,7 @@ impl ProfileService {
         if !recent.tables.is_empty() {
             rows = router.recent_rows(catalog, point.index, &recent).await?;
         }
-        let mut entries = row_entries(&recent.tables, rows)?;
+        let mut entries = row_entries(&recent.tables, rows);
         // An occurrence replaces the row of its earliest line, and takes that row's position.
         entries.retain(|(position, _)| !grouped.by_position.contains_key(position));
         let older = grouped.by_position.into_iter();
@@ -194,7 +194,7 @@ fn occurrence_entry(position: RowPosition, occurrence: Occurrence) -> TimelineEn
         event: None,
         row: RecentRow {
             at: position.at,
-            sequence: Some(position.sequence),
+            sequence: position.sequence,
             values: Vec::new(),
         },
         occurrence: Some(occurrence),
@@ -206,20 +206,16 @@ fn occurrence_entry(position: RowPosition, occurrence: Occurrence) -> TimelineEn
 fn row_entries(
     tables: &[TableSchema],
     rows: Vec<Vec<RecentRow>>,
-) -> Result<Vec<(RowPosition, TimelineEntry)>> {
+) -> Vec<(RowPosition, TimelineEntry)> {
     let mut entries = Vec::new();
     for (table, rows) in tables.iter().zip(rows) {
         let event_column = table.event.as_ref().map(Name::as_str);
         for mut row in rows {
             row.values
                 .retain(|(column, _)| !table.is_internal_column(column));
-            let Some(sequence) = row.sequence else {
-                let message = "a worker is too old to serve timelines: finish the upgrade";
-                return Err(Error::new(ErrorKind::Incompatible, message));
-            };
             let position = RowPosition {
                 at: row.at,
-                sequence,
+                sequence: row.sequence,
             };
             let mut values = row.values.iter();
             let event = values.find(|(column, _)| Some(column.as_str()) == event_column);
@@ -233,7 +229,7 @@ fn row_entries(
             entries.push((position, entry));
         }
     }
-    Ok(entries)
+    entries
 }
 
 /// The cursor for a position: `TIME:SEQUENCE`, with an empty time for a row that has none.

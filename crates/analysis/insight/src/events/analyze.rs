@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, Value,
+    AsOf, LogIndex, Value,
     business_event::{BuyerType, ResolvedMetric},
     insight::{
         BuyerFilter, EventCell, EventFigure, EventMeasure, EventQuery, EventSpec, EventTally,
@@ -403,18 +403,7 @@ async fn pass(shards: &dyn PreparedQuery, spec: &EventSpec) -> Result<(EventTall
         ..TallySpec::default()
     };
     let (tally, warnings) = shards.tally(&spec).await?;
-    // An older worker would count its people, but not their rows.
-    match tally.events {
-        Some(mut events) if tally.sizes.first() == Some(&events.people) => {
-            events.count_distinct();
-            Ok((events, warnings))
-        }
-        _ => {
-            let problem = message!(
-                "events_old_worker",
-                "a worker runs a version without event analysis: finish the upgrade, and retry"
-            );
-            Err(Error::new(ErrorKind::Unavailable, problem))
-        }
-    }
+    let mut events = tally.events.unwrap_or_default();
+    events.count_distinct();
+    Ok((events, warnings))
 }

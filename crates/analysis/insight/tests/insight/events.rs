@@ -396,14 +396,8 @@ async fn invalid_queries_never_reach_the_shards() {
 }
 
 #[tokio::test]
-async fn an_older_worker_or_an_overflow_is_an_error_and_not_a_wrong_number() {
+async fn an_overflow_is_an_error_and_not_a_wrong_number() {
     let host = host();
-    script(&host, stores());
-    let calls = host.cluster.lock().calls.clone();
-    calls.lock().tallies[0].as_mut().unwrap().0.sizes = vec![3];
-    let error = analyze(&host, &of("orders"), None).await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Unavailable);
-
     let mut overflowed = stores();
     overflowed.all = cells((2, 0, 0, EventCell::OVERFLOW));
     script(&host, overflowed);

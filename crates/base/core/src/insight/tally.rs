@@ -63,10 +63,10 @@ pub struct Tally {
     /// suggest where to cut next, and may be missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deciles: Vec<Vec<i64>>,
-    /// The scores, if requested. An older worker returns none.
+    /// The scores, if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scores: Option<Scores>,
-    /// The result of [`KeyCuts::events`]. An older worker returns none.
+    /// The result of [`KeyCuts::events`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<EventTally>,
 }

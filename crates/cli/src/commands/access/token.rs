@@ -131,9 +131,6 @@ async fn create(
     let response = connection.create_token(request).await?;
     console.warn(response.warnings);
     let token = TokenOutput::from(response.token.unwrap_or_default());
-    if args.trusted && !token.trusted {
-        console.note("warning: the key is not trusted: upgrade the server, and create another");
-    }
     if console.json(&json!({"secret": response.secret, "token": token}))? {
         return Ok(());
     }

@@ -114,10 +114,6 @@ fn pending(args: &ScaleArgs, progress: &ScaleResponse) -> Result<Option<String>,
         return Err(Failure::local(ErrorKind::Conflict, message));
     }
     if let Some(shards) = args.shards {
-        if progress.shards == 0 {
-            let message = "the leader's version cannot add shards: upgrade the cluster";
-            return Err(Failure::local(ErrorKind::Incompatible, message));
-        }
         let declared = progress.shards + progress.pending_shards;
         if declared != shards {
             let message = format!("the declared number of shards has changed to {declared}");

@@ -236,13 +236,8 @@ async fn receive<'a>(
     let mut writer: Option<Box<dyn MemberWriter + 'a>> = None;
     let mut progress = Bar::hidden();
     received.last_oneid = request.after_oneid;
-    let must_omit = request.third_party || !request.purpose.is_empty();
     let mut stream = MemberStream::open(connection, request).await?;
     while let Some(message) = stream.next().await? {
-        if must_omit && message.omitted.is_none() {
-            let problem = "this server is too old for --purpose and --third-party: upgrade it";
-            return Err(Failure::invalid(problem));
-        }
         if !received.is_begun {
             received.begin(&message);
             progress = Bar::rows(shows_progress, received.expected, "writing members");

@@ -22,7 +22,7 @@ use crate::{
         source::Source,
     },
     table::{
-        key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_level, supports_row_changes, unsupported},
+        key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_level},
         next_file::row_key_name,
         plan::{self, FilePlan},
         related,
@@ -93,7 +93,7 @@ impl Run<'_> {
     /// The key scope of a new table: as the options say, or else as its rows allow.
     ///
     /// # Errors
-    /// As for every call; a scope that the table or the cluster cannot have.
+    /// As for every call; a scope that the table cannot have.
     pub(super) async fn key_scope(
         &mut self,
         scanned: &[Scanned],
@@ -103,15 +103,6 @@ impl Run<'_> {
         if table.kind != TableKind::Keyed {
             let unfit = |_| Err(Failure::invalid("--key-scope requires --kind keyed"));
             return given.map_or(Ok(None), unfit);
-        }
-        if !supports_row_changes(self.session.connection).await? {
-            if given == Some(KeyScope::Table) {
-                return Err(unsupported("--key-scope table"));
-            }
-            self.tell(LoadEvent::Note(
-                "keys are unique per person: the cluster is too old for `key_scope: table`",
-            ));
-            return Ok(None);
         }
         if given.is_some() {
             return Ok(given);

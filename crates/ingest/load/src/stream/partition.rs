@@ -8,7 +8,7 @@ use futures::{
     stream::FuturesOrdered,
 };
 use tagma_client::{Connection, Failure};
-use tagma_core::{ErrorKind, ErrorReason, catalog::ROW_CHANGES_LEVEL};
+use tagma_core::{ErrorKind, ErrorReason};
 use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, OpenProducerResponse, WriteRequest, WriteResponse,
 };
@@ -98,13 +98,6 @@ impl<S: LogSource> Partition<S> {
         let producer = self.open().await?;
         self.progressed.succeeded(Operation::Write(self.partition));
         let tombstones_delete = self.tombstone_default(&producer).await;
-        let has_level = producer.feature_level >= ROW_CHANGES_LEVEL;
-        if self.options.changes.is_some() && !has_level {
-            let message = format!(
-                "change envelopes need feature level {ROW_CHANGES_LEVEL}: upgrade every node first"
-            );
-            return Err(Failure::local(ErrorKind::Unavailable, message));
-        }
         let bounds = self.bounds().await?;
         self.progressed.succeeded(Operation::Read(self.partition));
         let known = !producer.position.is_empty();
@@ -443,11 +436,7 @@ impl<S: LogSource> Partition<S> {
     /// Sends rows with the position after them.
     fn launch(&self, running: &mut Running, rows: Rows) {
         let position = running.next.offset;
-        let stored = if running.producer.feature_level >= ROW_CHANGES_LEVEL {
-            running.next.to_string()
-        } else {
-            position.to_string()
-        };
+        let stored = running.next.to_string();
         running.sequence += 1;
         let sequence = running.sequence;
         let request = WriteRequest {

@@ -8,8 +8,6 @@
 //! | `epoch=NUMBER@OFFSET` | The leader epoch of the last message, and its first offset read |
 //! | `change=…` | The [`ChangeClock`] of a topic with change envelopes |
 //! | `tombstones=delete` | Tombstones delete rows unless the options say otherwise |
-//!
-//! Below feature level 6, only the offset is stored, because release 0.2.0 reads nothing else.
 
 use std::fmt;
 

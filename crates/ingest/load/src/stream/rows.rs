@@ -230,7 +230,7 @@ impl RowsBuilder {
         if !source_rows.is_empty() {
             let flags = BooleanArray::from(is_good);
             let mut good = filter_record_batch(&batch, &flags).expect("as many flags as rows");
-            // An events table and an older server reject the column, whatever its values.
+            // An events table rejects the column, whatever its values.
             if let Some(deleted) = self.deleted
                 && good.column(deleted).as_boolean().true_count() == 0
             {

@@ -387,18 +387,10 @@ async fn new_keys_become_columns_of_a_table_that_adds_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_topic_id_is_stored_once_every_node_can_read_it() {
+async fn a_topic_id_is_stored_with_the_offset() {
     let bench = Bench::new().await;
-    let set_old = |is_old| {
-        let producers = bench.server.fake.producers.lock();
-        producers.expect("not poisoned").is_old = is_old;
-    };
     *bench.log.topic_id.lock().expect("not poisoned") = Some(0xab);
     bench.log.send(0, Some(&message(0)));
-    set_old(true);
-    bench.until_end().await.1.expect("reached");
-    assert_eq!(bench.position(0), "1");
-    set_old(false);
     bench.until_end().await.1.expect("reached");
     assert_eq!(bench.position(0), "1 topic=ab");
     assert_eq!(bench.offsets(0), [0]);

@@ -11,10 +11,7 @@ use tagma_proto::pb::catalog::v1::{
     SourceFile,
 };
 
-use super::{
-    key_scope::{supports_row_changes, unsupported},
-    row_key::names_a_record,
-};
+use super::row_key::names_a_record;
 use crate::query::{QueryOptions, numbers, quoted};
 
 /// How a table is to change. What is not given stays.
@@ -69,9 +66,6 @@ pub async fn convert_table(
     connection: &Connection,
     conversion: &Conversion,
 ) -> Result<Converted, Failure> {
-    if !supports_row_changes(connection).await? {
-        return Err(unsupported("converting a table"));
-    }
     let listed = connection.list_segments(ListSegmentsRequest::default());
     let planned_definitions_index = listed.await?.definitions_index;
     let old = definition(connection, &conversion.table).await?;

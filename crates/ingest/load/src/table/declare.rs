@@ -2,7 +2,7 @@
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    catalog::{BUSINESS_EVENTS_LEVEL, NEXT_FILE_LEVEL},
+    catalog::BUSINESS_EVENTS_LEVEL,
     schema::{KeyScope, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, SourceFile};
@@ -120,14 +120,6 @@ pub(crate) async fn draft(
 ) -> Result<Draft, Failure> {
     let mut table = schema::infer(options, scans)?;
     table.key_scope = key_scope.or(table.key_scope);
-    if table.next_file.is_some()
-        && !super::key_scope::supports_level(connection, NEXT_FILE_LEVEL).await?
-    {
-        return Err(Failure::invalid(format!(
-            "--next-file requires feature level {NEXT_FILE_LEVEL}: upgrade every node of the \
-             cluster"
-        )));
-    }
     let notation = common_notation(scans);
     let (mark, order) = (notation.decimal_mark(), notation.date_order());
     if (mark.is_some() || order.is_some())

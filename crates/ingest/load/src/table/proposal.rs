@@ -53,7 +53,7 @@ pub async fn proposed_options(
         Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::Timeout) => {
             return Err(error.into());
         }
-        // An older server lacks the call, and a loader may lack the permission.
+        // A loader may lack the permission.
         Err(_) => return Ok(None),
     };
     let Some(planned) = model.tables.into_iter().find_map(|one| one.target) else {

@@ -3,13 +3,12 @@
 use tagma_client::{Connection, Failure};
 use tagma_core::{
     Diagnostic, ErrorKind, Message,
-    catalog::RELATED_TABLES_LEVEL,
     schema::{KeyScope, Name, TableKind, TableSchema},
     segment::nearest,
 };
 use tagma_proto::pb::catalog::v1::{ListTablesRequest, Table};
 
-use super::{key_scope::supports_level, schema, target};
+use super::{schema, target};
 use crate::{LinkColumn, LoadError, LoadOptions, TypedColumn, read::scan::Scan};
 
 /// The tables that the caller can write.
@@ -37,18 +36,11 @@ pub(super) fn unknown_table(name: &Name, tables: &[Table], remedy: &str) -> Fail
 /// The options of a new table, with all that its parent decides.
 ///
 /// # Errors
-/// As for every call; a cluster that is too old; a parent that does not fit the flags.
+/// As for every call; a parent that does not fit the flags.
 pub(crate) async fn completed_options(
     connection: &Connection,
     options: &LoadOptions,
 ) -> Result<LoadOptions, Failure> {
-    let is_related = options.parent.is_some() || !options.guests_by.is_empty();
-    if is_related && !supports_level(connection, RELATED_TABLES_LEVEL).await? {
-        return Err(Failure::invalid(format!(
-            "--parent and --guests-by require feature level {RELATED_TABLES_LEVEL}: upgrade every \
-             node of the cluster"
-        )));
-    }
     let Some(name) = &options.parent else {
         return Ok(options.clone());
     };

@@ -2,13 +2,9 @@
 //! a file matches, and what loading it would change.
 
 use tagma_client::{Connection, Failure};
-use tagma_core::{
-    catalog::NEXT_FILE_LEVEL,
-    schema::{ColumnType, Name, NextFile, TableKind},
-};
+use tagma_core::schema::{ColumnType, Name, NextFile, TableKind};
 use tagma_proto::pb::{
     catalog::v1::ListTablesRequest,
-    cluster::v1::StatusRequest,
     ingest::v1::{NextFileProposal, PreviewUploadResponse, UploadColumn},
 };
 
@@ -18,7 +14,7 @@ use crate::{
     plan_named, propose_next_file_for_rows,
 };
 
-/// Sets `next_file` and `matching_tables`. Each stays empty if the caller may not read its input.
+/// Sets `next_file`, and `matching_tables` if the caller may list tables.
 /// `target` has the user's choices so far.
 pub(super) async fn add_proposals(
     response: &mut PreviewUploadResponse,
@@ -31,11 +27,8 @@ pub(super) async fn add_proposals(
         let names = Vec::from_iter(columns.filter_map(|column| Name::new(&column.name).ok()));
         response.matching_tables = matching_tables(&names, &listed.tables);
     }
-    let status = connection.status(StatusRequest {}).await;
-    if status.is_ok_and(|status| status.feature_level >= NEXT_FILE_LEVEL) {
-        let new_table = target.filter(|target| target.create);
-        response.next_file = Some(proposal(response, new_table));
-    }
+    let new_table = target.filter(|target| target.create);
+    response.next_file = Some(proposal(response, new_table));
 }
 
 fn proposal(preview: &PreviewUploadResponse, target: Option<&LoadOptions>) -> NextFileProposal {

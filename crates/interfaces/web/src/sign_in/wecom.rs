@@ -77,11 +77,7 @@ impl Browser<'_> {
 
     /// `GET /WW_verify_CONTENT.txt`, only for the content that an admin has entered.
     pub(crate) async fn wecom_verification(&self, name: &str) -> Result<Response> {
-        let sidebar = self.sidebar().await?;
-        // A leader of version 0.4 has it only in the settings.
-        let content = Some(sidebar.verification)
-            .filter(|content| !content.is_empty())
-            .unwrap_or(sidebar.settings.unwrap_or_default().verification);
+        let content = self.sidebar().await?.verification;
         if content.is_empty() || name != format!("WW_verify_{content}.txt") {
             let message = "no such file: enter its content in the settings of the WeCom sidebar";
             return Err(Error::new(ErrorKind::NotFound, message));

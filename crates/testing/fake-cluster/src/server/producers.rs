@@ -20,8 +20,6 @@ pub struct Producers {
     pub faults: Option<StdRng>,
     /// A known bug: a sequence is taken whatever came before it.
     pub accepts_gaps: bool,
-    /// Whether it reports no feature level, like release 0.2.0.
-    pub is_old: bool,
 }
 
 /// A producer, and the requests that were taken.
@@ -50,9 +48,8 @@ impl Producers {
             ..FakeProducer::default()
         });
         producer.epoch += 1;
-        let level = tagma_core::catalog::FEATURE_LEVEL;
         ingest::OpenProducerResponse {
-            feature_level: if self.is_old { 0 } else { level },
+            feature_level: tagma_core::catalog::FEATURE_LEVEL,
             producer: producer.number,
             epoch: producer.epoch,
             last_sequence: producer.last_sequence,
