@@ -103,10 +103,8 @@ impl Cluster {
     ) -> Result<Predicate, Error> {
         let tally = |people, keys| {
             let spec = TallySpec {
-                tags: Vec::new(),
-                overlaps: false,
                 keys: Some(keys),
-                scores: None,
+                ..TallySpec::default()
             };
             self.tally(&sets.asking(vec![people, Predicate::All]), &spec, index)
         };

@@ -16,7 +16,7 @@ use futures::TryStreamExt;
 use tagma_core::catalog::{JobId, codec};
 use tagma_core::job::{ShardPlan, TagJobSpec};
 use tagma_core::schema::{TagDefinition, TagKind};
-use tagma_core::segment::{CompareOp, Node, NodeKind, Predicate, RowPlan, TagSlot};
+use tagma_core::segment::{CompareOp, Node, NodeKind, Predicate, TagSlot};
 use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, ShardEpoch, TagVersion, Value, ValueType};
 use tagma_proto::channel::in_process;
 use tagma_proto::from_status;
@@ -166,13 +166,11 @@ fn last_is(text: &str) -> Predicate {
 }
 
 fn read(index: u64, predicates: Vec<Predicate>, manifest: &str) -> Read {
-    let plan = ShardPlan {
+    let plan = ShardPlan::new(
         predicates,
-        tags: vec![slot("total", TagKind::Int), slot("last", TagKind::Category)],
-        rows: RowPlan::default(),
-        as_of: AsOf(1_000),
-        within: None,
-    };
+        vec![slot("total", TagKind::Int), slot("last", TagKind::Category)],
+        AsOf(1_000),
+    );
     Read {
         address: address(index),
         shards: vec![(shard_id(1), ShardEpoch(1))],

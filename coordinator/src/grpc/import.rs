@@ -465,25 +465,11 @@ mod tests {
             key: name("id"),
         };
         let mut table = PlannedTable {
-            name: name("lines"),
-            samples: vec![0],
-            exists: false,
-            kind: TableKind::Keyed,
-            key: Vec::new(),
-            identifiers: Vec::new(),
-            time: None,
-            updated: None,
             parent: Some(import::TableLink {
                 table: name("orders"),
                 on: vec![link],
             }),
-            lookups: Vec::new(),
-            guests_by: Vec::new(),
-            required: Vec::new(),
-            gains_columns: false,
-            excluded: Vec::new(),
-            sensitive: Vec::new(),
-            is_state: None,
+            ..PlannedTable::new(name("lines"), vec![0], TableKind::Keyed)
         };
         let lines = sample(vec![column("order_id", &["a", "a"])], "");
         let next_file = plan_next_file(&mut table, &[table_sample(lines).unwrap()]);

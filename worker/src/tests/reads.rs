@@ -172,10 +172,7 @@ async fn baselines_and_rankings_follow_the_people_of_the_index() {
         tallied.expect("counts").tally
     };
     let top = Selection {
-        by: RankOrder::Greatest(Node {
-            value_type: ValueType::Int,
-            kind: NodeKind::Tag(0),
-        }),
+        by: RankOrder::Greatest(Node::tag(0, ValueType::Int)),
         amount: Amount::People(100),
         within: Predicate::All,
     };
@@ -184,9 +181,8 @@ async fn baselines_and_rankings_follow_the_people_of_the_index() {
         for cut in [1 << 31, 1 << 20] {
             let spec = TallySpec {
                 tags: vec![(0, Grouping::Cuts(vec![cut])), (1, Grouping::Values)],
-                overlaps: false,
                 keys: top.ranking_keys(),
-                scores: None,
+                ..TallySpec::default()
             };
             let found = tally(index, Predicate::All, &spec).await;
             let without_baselines = tally(index, at_least(0), &spec).await;
@@ -242,9 +238,7 @@ async fn an_erasure_reaches_older_indexes_baselines_and_a_stream_under_way() {
     let cut = total(BUSY) + 1;
     let spec = codec::encode(&TallySpec {
         tags: vec![(0, Grouping::Cuts(vec![cut]))],
-        overlaps: false,
-        keys: None,
-        scores: None,
+        ..TallySpec::default()
     });
     let everybody = |removed| {
         let mut read = read(20, vec![Predicate::All, Predicate::All], &manifest);

@@ -13,7 +13,7 @@ use tagma_core::{
     catalog::{Command, FEATURE_LEVEL, ShardPlacement},
     insight::Grouping,
     job::{ShardPlan, SqlQuestion, Workload},
-    segment::{LinePlan, Predicate, RowPlan},
+    segment::{LinePlan, Predicate},
 };
 use tagma_sql::global::{Gather, GatheredRows, PartRef};
 use tokio::time::{advance, pause, timeout};
@@ -355,13 +355,7 @@ impl World {
     }
 
     fn question(&self) -> Question {
-        let plan = ShardPlan {
-            predicates: vec![Predicate::All],
-            tags: Vec::new(),
-            rows: RowPlan::default(),
-            as_of: AsOf(0),
-            within: None,
-        };
+        let plan = ShardPlan::new(vec![Predicate::All], Vec::new(), AsOf(0));
         Question::new(&self.node.raft.catalog(), LogIndex(5), &plan)
     }
 

@@ -140,10 +140,7 @@ async fn compare(
     event: &BusinessEvent,
     index: LogIndex,
 ) -> Result<Vec<EventSource>> {
-    let read = ReadRequest {
-        at_least: Some(index),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(index);
     let point = ReadPoint::resolve(context, &read).await?;
     let mut sources = event.sources.clone();
     for (source, matched) in sources

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::array::ArrayRef;
 use futures::future::{BoxFuture, ready};
-use tagma_cells::{CellRules, ColumnBuilder, Spelling, cells, key_column};
+use tagma_cells::{CellRules, ColumnBuilder, cells, key_column};
 use tagma_core::{
     Value,
     catalog::Catalog,
@@ -236,11 +236,8 @@ impl RowReader {
     /// Parses `text` as a one-row array of the column `name`; `None` if it is not of that type.
     fn parse(&self, name: &Name, text: &str) -> Option<ArrayRef> {
         let mut builder = ColumnBuilder::new(CellRules {
-            column_type: self.table.column(name.as_str())?.column_type,
-            zone: self.zone,
             has_compact_dates: self.table.time.as_ref() == Some(name),
-            is_identifier: false,
-            spelling: Spelling::default(),
+            ..CellRules::new(self.table.column(name.as_str())?.column_type, self.zone)
         });
         builder.append(text).ok()?;
         Some(builder.finish())

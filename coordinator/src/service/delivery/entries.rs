@@ -167,11 +167,7 @@ async fn at_redefinition(
             current = middle;
         }
     }
-    let read = ReadRequest {
-        index: Some(LogIndex(current)),
-        as_of: Some(point.as_of),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_moment(LogIndex(current), point.as_of);
     PeopleReader::at(reader.context.clone(), &read).await
 }
 

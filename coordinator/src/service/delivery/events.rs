@@ -500,11 +500,8 @@ pub(super) fn condition_sql(
     condition: Option<&String>,
 ) -> Result<Option<String>> {
     let selection = RowSelection {
-        table: table.name.clone(),
-        events: Vec::new(),
         filter: condition.cloned(),
-        days: None,
-        business_event: None,
+        ..RowSelection::all_of(table.name.clone())
     };
     let wrong = |problem: String| {
         invalid(message!(

@@ -103,11 +103,8 @@ impl PeopleReader {
     /// The selection of a goal's rows. Unknown names and wrong types are reported as for a segment.
     pub(super) fn goal_selection(&self, table: &Name, goal: &Goal) -> Result<RowSelection> {
         let selection = RowSelection {
-            table: table.clone(),
-            events: Vec::new(),
             filter: goal.filter.clone(),
-            days: None,
-            business_event: None,
+            ..RowSelection::all_of(table.clone())
         };
         let rows = Box::new(selection.filtered().map_err(invalid)?);
         self.point

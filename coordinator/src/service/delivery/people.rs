@@ -70,10 +70,7 @@ enum FieldSource {
 impl PeopleReader {
     /// A snapshot that includes everything that this coordinator has applied.
     pub(super) async fn latest(context: Context) -> Result<Self> {
-        let read = ReadRequest {
-            at_least: Some(context.catalog().applied),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_least(context.catalog().applied);
         Self::at(context, &read).await
     }
 
@@ -84,11 +81,7 @@ impl PeopleReader {
 
     /// The same snapshot without the limits of the caller's clearance and row scope.
     pub(super) async fn unrestricted(&self) -> Result<Self> {
-        let read = ReadRequest {
-            index: Some(self.point.index),
-            as_of: Some(self.point.as_of),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_moment(self.point.index, self.point.as_of);
         Self::at(self.context.unrestricted(), &read).await
     }
 

@@ -152,10 +152,7 @@ async fn members_before(
     expr: &str,
     owners: &BTreeMap<OneId, OneId>,
 ) -> Result<BTreeSet<OneId>> {
-    let read = ReadRequest {
-        index: Some(LogIndex(index.0 - 1)),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_index(LogIndex(index.0 - 1));
     let oneids = Vec::from_iter(owners.keys().copied());
     let fields = [Field::Condition(expr.to_owned())];
     let found = match PeopleReader::at(context.clone(), &read).await {

@@ -65,10 +65,7 @@ impl RecentIds {
             since(&recent.current),
             since(&recent.previous)
         );
-        let read = ReadRequest {
-            at_least: Some(index),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_least(index);
         let point = ReadPoint::resolve(context, &read).await?;
         let at = (point.index, point.as_of);
         let snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);

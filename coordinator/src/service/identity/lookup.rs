@@ -133,10 +133,7 @@ impl IdentityService {
 
     /// Whether a person exists and is in the caller's row scope, if there is one.
     pub(super) async fn is_in_scope(&self, person: OneId, index: LogIndex) -> Result<bool> {
-        let read = ReadRequest {
-            index: Some(index),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_index(index);
         let point = ReadPoint::resolve(&self.context, &read).await?;
         if !point.catalog.shards.contains_key(&person.shard()) {
             return Ok(false);

@@ -14,7 +14,7 @@ use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
     catalog::{Catalog, Command, Reresolution, ReresolvedPeople},
     job::ShardPlan,
-    segment::{Predicate, RowPlan},
+    segment::Predicate,
 };
 use tagma_identity::reresolve::Outcome;
 
@@ -44,13 +44,7 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) async fn population(context: &Context) -> Result<u64> {
     let catalog = context.catalog();
     context.served_at(catalog.applied, COUNT_TIMEOUT).await?;
-    let everybody = ShardPlan {
-        predicates: vec![Predicate::All],
-        tags: Vec::new(),
-        rows: RowPlan::default(),
-        as_of: AsOf(now_micros()),
-        within: None,
-    };
+    let everybody = ShardPlan::new(vec![Predicate::All], Vec::new(), AsOf(now_micros()));
     let question = Question::new(&catalog, catalog.applied, &everybody);
     Ok(context.router.count(&question).await?.population)
 }

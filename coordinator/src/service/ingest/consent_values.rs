@@ -61,10 +61,7 @@ pub(in crate::service) async fn stored_values(
     column: &Name,
 ) -> Result<Vec<String>> {
     let system = context.unrestricted();
-    let read = ReadRequest {
-        at_least: Some(context.catalog().applied),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(context.catalog().applied);
     let point = ReadPoint::resolve(&system, &read).await?;
     let counts = frequent_values(&system, &point, table, column).await?;
     Ok(counts.into_iter().map(|(value, _)| value).collect())

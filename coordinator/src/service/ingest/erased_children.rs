@@ -75,14 +75,7 @@ pub(in crate::service) async fn erase_trashed_children(context: &Context) -> Res
         };
         let map = context.directory.snapshot();
         let reader = ParentReader {
-            scan: Some(KeyScan {
-                table: parent.clone(),
-                from: 0,
-                rows: ScannedRows::Erased,
-                places: false,
-                columns: Vec::new(),
-                within: None,
-            }),
+            scan: Some(KeyScan::new(parent.clone(), 0, ScannedRows::Erased)),
             children: ErasedChildren::new(&named, child, &map, context.directory.key()),
             add_rows: ErasedChildren::add_erased_parents,
         };
@@ -122,14 +115,11 @@ async fn erase_orphans(
     children: ErasedChildren,
 ) -> Result<LogIndex> {
     let reader = ParentReader {
-        scan: Some(KeyScan {
-            table: parent.clone(),
-            from: catalog.replaced_before(&parent.name, None),
-            rows: ScannedRows::NotOutranked,
-            places: false,
-            columns: Vec::new(),
-            within: None,
-        }),
+        scan: Some(KeyScan::new(
+            parent.clone(),
+            catalog.replaced_before(&parent.name, None),
+            ScannedRows::NotOutranked,
+        )),
         children,
         add_rows: ErasedChildren::add_live_parents,
     };

@@ -96,10 +96,7 @@ impl QualityService {
         }
         self.context.caller.note("table", table);
         let system = self.context.acting_for(Arc::default());
-        let read = ReadRequest {
-            at_least: Some(system.catalog().applied),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_least(system.catalog().applied);
         let point = ReadPoint::resolve(&system, &read).await?;
         // A suggestion could name a table that is hidden from the caller.
         let schema = point

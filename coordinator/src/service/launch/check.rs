@@ -75,10 +75,7 @@ struct Checker<'a> {
 /// Those of counting its expressions; NotFound for a channel or a coupon pool.
 #[tagma_macros::boxed]
 pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Result<Checklist> {
-    let read = ReadRequest {
-        at_least: Some(context.catalog().applied),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(context.catalog().applied);
     let mut checker = Checker {
         context,
         point: ReadPoint::resolve(context, &read).await?,

@@ -21,10 +21,7 @@ use crate::{
 /// Invalid, with the column or the tag that is empty.
 #[tagma_macros::boxed]
 pub(super) async fn reject_empty_inputs(context: &Context, spec: &CampaignSpec) -> Result<()> {
-    let read = ReadRequest {
-        at_least: Some(context.catalog().applied),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(context.catalog().applied);
     let point = &ReadPoint::resolve(context, &read).await?;
     let start = spec.event_start().map(|one| (&one.table, &one.key));
     let waits = spec.steps.iter().filter_map(|step| step.wait_for.as_ref());

@@ -8,7 +8,7 @@ use arrow::{
     error::ArrowError,
 };
 use futures::{StreamExt, TryFutureExt};
-use tagma_cells::{CellRules, ColumnBuilder, Spelling};
+use tagma_cells::{CellRules, ColumnBuilder};
 use tagma_core::{
     ErrorKind, LogIndex, OneId, catalog::DataObject, schema::Name, segment::ExpressionInput,
     time::Zone,
@@ -120,13 +120,7 @@ fn record_batch(batch: &ChangeBatch) -> Result<RecordBatch, ArrowError> {
     let rows = UInt32Array::from(rows.collect::<Vec<u32>>());
     let mut columns = Vec::new();
     for (position, column) in batch.table.columns.iter().enumerate() {
-        let mut builder = ColumnBuilder::new(CellRules {
-            column_type: column.column_type,
-            zone: Zone::UTC,
-            has_compact_dates: false,
-            is_identifier: false,
-            spelling: Spelling::default(),
-        });
+        let mut builder = ColumnBuilder::new(CellRules::new(column.column_type, Zone::UTC));
         for row in &batch.rows {
             match &row[position] {
                 Some(text) => builder

@@ -103,10 +103,7 @@ async fn by_person(context: &Context, catalog: &Catalog) -> Result<BTreeMap<i64,
         serde_json::from_str(stored).map_err(|error| Error::wrap(ErrorKind::Corrupt, &error))?;
     // No value of a dead letter is returned, so the caller need not see them.
     let context = &context.unrestricted();
-    let read = ReadRequest {
-        linearizable: true,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::linearizable();
     let point = ReadPoint::resolve(context, &read).await?;
     let service = DeadLetterService::new(context.clone());
     let mut filter = DeadLetterFilter::default();

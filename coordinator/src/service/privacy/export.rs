@@ -53,10 +53,7 @@ pub(crate) async fn export_person(
     }
     // Until it has followed its parent, a child row may be stored with another person.
     children_placed(context, context.catalog().applied).await?;
-    let read = ReadRequest {
-        linearizable: true,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::linearizable();
     let point = ReadPoint::resolve(context, &read).await?;
     let (identity, name) = (
         IdentityService::new(context.clone()),
@@ -67,11 +64,7 @@ pub(crate) async fn export_person(
     let context = &context.acting_for(Arc::default());
     let query = ProfileQuery {
         person: format!("oneid:{oneid}"),
-        read: ReadRequest {
-            index: Some(point.index),
-            as_of: Some(point.as_of),
-            ..ReadRequest::default()
-        },
+        read: ReadRequest::at_moment(point.index, point.as_of),
         template: None,
         without_template: true,
         rows: Some(0),

@@ -68,10 +68,7 @@ impl tagma_privacy::Host for NodeHost {
     }
 
     async fn list_members(&self, list: &str) -> Result<Vec<OneId>> {
-        let read = ReadRequest {
-            linearizable: true,
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::linearizable();
         let point = ReadPoint::resolve(&self.context, &read).await?;
         let mut names = point.catalog.list_names_at(point.index).into_iter();
         let name = names.find(|name| name.as_str() == list.to_lowercase());

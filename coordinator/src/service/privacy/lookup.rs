@@ -169,10 +169,7 @@ pub(super) async fn identifier_values(
     }
     let oneids: Vec<OneId> = people.iter().map(|person| person.oneid).collect();
     context.spend_people(&oneids).await?;
-    let read = ReadRequest {
-        linearizable: true,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::linearizable();
     let point = ReadPoint::resolve(context, &read).await?;
     let (map, masker) = (context.directory.snapshot(), context.masker());
     let mut all = Vec::with_capacity(people.len());

@@ -88,10 +88,7 @@ fn copy_in(catalog: &Catalog, kind: CopyKind, table: &TableSchema) -> RemainingC
 }
 
 async fn has_row(context: &Context, table: &TableSchema, sql: &str) -> Result<bool> {
-    let read = ReadRequest {
-        linearizable: true,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::linearizable();
     let point = ReadPoint::resolve(context, &read).await?;
     let at = (point.index, point.as_of);
     let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);

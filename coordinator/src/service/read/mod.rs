@@ -3,6 +3,7 @@
 pub(super) mod active_queries;
 mod ad_hoc_tables;
 pub(super) mod child_placement;
+mod consistency;
 pub(super) mod currencies;
 pub(super) mod event_checks;
 pub(super) mod event_notices;

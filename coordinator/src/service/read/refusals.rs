@@ -10,7 +10,7 @@ use tagma_core::{
     id::PeopleList,
     job::{ShardPlan, SqlRowScope},
     message,
-    segment::{Bound, Expr, Predicate, RowPlan},
+    segment::{Bound, Expr, Predicate},
 };
 use tagma_identity::forest::Forest;
 
@@ -127,13 +127,7 @@ pub(super) async fn scope_for_training(
         return Ok(scope);
     }
     let mut scope = scope.unwrap_or_else(|| SqlRowScope {
-        plan: ShardPlan {
-            predicates: vec![Predicate::All],
-            tags: Vec::new(),
-            rows: RowPlan::default(),
-            as_of,
-            within: None,
-        },
+        plan: ShardPlan::new(vec![Predicate::All], Vec::new(), as_of),
         tag_manifests: Vec::new(),
     });
     let sets = scope.plan.predicates.drain(..);

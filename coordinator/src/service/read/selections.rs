@@ -304,10 +304,8 @@ async fn tally_keys(
 ) -> Result<Tally> {
     let to_shards = point.question(&bound.asking(vec![people, Predicate::All]));
     let spec = TallySpec {
-        tags: Vec::new(),
-        overlaps: false,
         keys: Some(keys),
-        scores: None,
+        ..TallySpec::default()
     };
     Ok(router.tally(&to_shards.naming(held), &spec).await?.tally)
 }

@@ -96,14 +96,8 @@ impl ExpiryCheck {
                 && !table.is_consent()
                 && catalog.outcomes_table.as_ref() != Some(&table.name)
         });
-        let scans = tables.map(|table| KeyScan {
-            table: table.clone(),
-            from: self.next_seq,
-            rows: ScannedRows::People,
-            places: false,
-            columns: Vec::new(),
-            within: None,
-        });
+        let scans =
+            tables.map(|table| KeyScan::new(table.clone(), self.next_seq, ScannedRows::People));
         let reader = PeopleReader {
             scans: scans.collect(),
             people: RowSetBuilder::default(),

@@ -149,10 +149,7 @@ impl PurposeService {
     /// NotFound for an unknown person, or one outside the row scope.
     pub(crate) async fn of_person(&self, person: &str) -> Result<(OneId, Vec<PersonPurpose>)> {
         let (context, name) = (&self.context, PersonName::parse(person)?);
-        let read = ReadRequest {
-            linearizable: true,
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::linearizable();
         let point = ReadPoint::resolve(context, &read).await?;
         let identity = IdentityService::new(context.clone());
         let person = identity.existing_person(&name, point.index).await?;
@@ -185,10 +182,7 @@ impl PurposeService {
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         context.leads().await;
-        let read = ReadRequest {
-            linearizable: true,
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::linearizable();
         let point = ReadPoint::resolve(context, &read).await?;
         let (mut people, unknown, forms) = self.named_people(&point, &change.people).await?;
         if !change.list.is_empty() {
@@ -379,14 +373,11 @@ impl PurposeService {
                 Part::Unchanged(position) => before.parts[position].clone(),
                 Part::New(entries) => {
                     context.room.check()?;
-                    KeptList {
-                        entries: context.lists.put(&entries, term).await?,
-                        identifiers: entries.identifiers().len() as u64,
-                        people: entries.people().len() as u64,
-                        changed: 0,
-                        frozen: None,
-                        creator: None,
-                    }
+                    KeptList::new(
+                        context.lists.put(&entries, term).await?,
+                        entries.identifiers().len() as u64,
+                        entries.people().len() as u64,
+                    )
                 }
             });
         }
@@ -414,10 +405,7 @@ impl PurposeService {
             let name = Name::new(segment);
             let name = name.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
             context.caller.note("segment", &name);
-            let read = ReadRequest {
-                linearizable: true,
-                ..ReadRequest::default()
-            };
+            let read = ReadRequest::linearizable();
             let point = ReadPoint::resolve(context, &read).await?;
             let bound = point.bind_saved(&[&Expr::Segment(name.clone())])?;
             selections::count(context, &point, &bound).await?;

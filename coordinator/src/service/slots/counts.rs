@@ -90,10 +90,7 @@ pub(crate) async fn count(context: &Context, name: &str, json: &str) -> Result<S
     if prepared.is_blocked {
         return Err(above_sensitivity(document));
     }
-    let read = ReadRequest {
-        at_least: Some(catalog.defined),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(catalog.defined);
     let counter = Counter {
         context,
         point: ReadPoint::resolve(context, &read).await?,

@@ -150,10 +150,7 @@ impl ExportSource {
     pub(super) async fn open(context: &Context, document: &StoredDocument) -> Result<Self> {
         let context = audited(acting_for_author(context, document)?);
         let (caller, definition) = (&context.caller, &document.definition);
-        let read = ReadRequest {
-            linearizable: true,
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::linearizable();
         let point = ReadPoint::resolve(&context, &read).await?;
         let (catalog, index) = (&point.catalog, point.index);
         // Wait until tag values from erased people are removed: no purge would delete a snapshot
@@ -199,11 +196,7 @@ impl ExportSource {
     }
 
     fn read(&self) -> ReadRequest {
-        ReadRequest {
-            index: Some(self.contents.index),
-            as_of: Some(self.contents.as_of),
-            ..ReadRequest::default()
-        }
+        ReadRequest::at_moment(self.contents.index, self.contents.as_of)
     }
 
     async fn batches(&self, expr: Expr, with: Vec<String>, types: &[Name]) -> Result<Batches> {

@@ -15,7 +15,7 @@ use tagma_core::{
     job::{ShardPlan, TagManifestEntry, TagStats},
     message,
     schema::{TagDefinition, TagKind, TagTest},
-    segment::{Predicate, RowPlan, TagSlot},
+    segment::{Predicate, TagSlot},
     tag_checks::{Evidence, groups, judge, offenders, stability},
 };
 
@@ -221,9 +221,7 @@ impl PublicationChecks<'_> {
         let slots = vec![slot(tag); manifests.len()];
         let spec = TallySpec {
             tags: (0..slots.len()).map(|at| (at, grouping.clone())).collect(),
-            overlaps: false,
-            keys: None,
-            scores: None,
+            ..TallySpec::default()
         };
         let manifests = manifests.iter().map(|key| (*key).to_owned()).collect();
         let question = self.question(everybody(), slots, manifests);
@@ -260,13 +258,7 @@ impl PublicationChecks<'_> {
         tags: Vec<TagSlot>,
         manifests: Vec<String>,
     ) -> Question {
-        let plan = ShardPlan {
-            predicates,
-            tags,
-            rows: RowPlan::default(),
-            as_of: self.as_of,
-            within: None,
-        };
+        let plan = ShardPlan::new(predicates, tags, self.as_of);
         Question::over(self.cluster_id, self.index, &plan, manifests)
     }
 }

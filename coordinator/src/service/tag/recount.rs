@@ -7,7 +7,7 @@ use tagma_core::{
     job::{EARLIER_VERSION_PREFIX, ShardPlan, TagManifestEntry, TagStats},
     limits::TOP_VALUES_MAX,
     schema::{Name, TagKind},
-    segment::{Node, NodeKind, Predicate, RowPlan, TagSlot},
+    segment::{Node, NodeKind, Predicate, TagSlot},
     value::ValueType,
 };
 
@@ -100,10 +100,7 @@ impl<'a> Recount<'a> {
 
     /// A tally of those of `people` who have a value.
     fn question(&self, tag: &Name, kind: TagKind, people: Predicate) -> Question {
-        let value = Box::new(Node {
-            value_type: kind.value_type(),
-            kind: NodeKind::Tag(0),
-        });
+        let value = Box::new(Node::tag(0, kind.value_type()));
         let negated = true;
         let mut set = Predicate::Leaf(Node {
             value_type: ValueType::Bool,
@@ -112,17 +109,12 @@ impl<'a> Recount<'a> {
         if people != Predicate::All {
             set = Predicate::And(vec![people, set]);
         }
-        let plan = ShardPlan {
-            predicates: vec![set, Predicate::All],
-            tags: vec![TagSlot {
-                name: tag.clone(),
-                kind,
-                version: Some(TagVersion(0)),
-            }],
-            rows: RowPlan::default(),
-            as_of: AsOf(0),
-            within: None,
+        let slot = TagSlot {
+            name: tag.clone(),
+            kind,
+            version: Some(TagVersion(0)),
         };
+        let plan = ShardPlan::new(vec![set, Predicate::All], vec![slot], AsOf(0));
         let (catalog, manifests) = (self.context.catalog(), vec![self.manifest.clone()]);
         Question::over(catalog.cluster_id(), self.index, &plan, manifests)
     }

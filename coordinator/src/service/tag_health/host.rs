@@ -50,10 +50,7 @@ impl tagma_tag_health::Host for NodeHost {
     }
 
     async fn latest(&self) -> Result<Box<dyn Snapshot + '_>> {
-        let read = ReadRequest {
-            at_least: Some(self.context.catalog().defined),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_least(self.context.catalog().defined);
         Ok(NodeSnapshot::open(&self.context, &read).await?)
     }
 

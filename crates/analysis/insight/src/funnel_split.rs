@@ -103,11 +103,8 @@ async fn common_values(
     let mut filters = vec![format!("{column} IS NOT NULL")];
     for filter in condition.into_iter().chain(&funnel.filter) {
         let rows = RowSelection {
-            table: table.clone(),
-            events: Vec::new(),
             filter: Some(print_scalar(filter)),
-            days: None,
-            business_event: None,
+            ..RowSelection::all_of(table.clone())
         };
         let rows = rows.with_whole_days(&*point.names());
         // A condition that SQL cannot express affects only which values are named.

@@ -9,7 +9,7 @@ use arrow::array::{
 use tagma_core::{
     Diagnostic, Message, message,
     number::{Decimal, power_of_ten},
-    schema::ColumnType,
+    schema::{ColumnType, Name, TableSchema},
     time::{self, MICROS_PER_DAY, TimeError, TimestampText, Zone},
 };
 
@@ -172,6 +172,30 @@ impl ColumnBuilder {
 }
 
 impl CellRules {
+    /// The rules for a column that is neither a time nor an identifier, in the default spelling.
+    pub fn new(column_type: ColumnType, zone: Zone) -> Self {
+        Self {
+            column_type,
+            zone,
+            has_compact_dates: false,
+            is_identifier: false,
+            spelling: Spelling::default(),
+        }
+    }
+
+    /// The rules for the column `name` of `table`, in the default spelling.
+    pub fn of_table(table: &TableSchema, name: &str, column_type: ColumnType, zone: Zone) -> Self {
+        let is_column = |column: &Name| column.as_str() == name;
+        Self {
+            has_compact_dates: table.time.as_ref().is_some_and(is_column),
+            is_identifier: table
+                .identifiers
+                .iter()
+                .any(|(_, column)| is_column(column)),
+            ..Self::new(column_type, zone)
+        }
+    }
+
     fn number(self, text: &str) -> Result<Cow<'_, str>, Message> {
         let number = self.spelling.number(text);
         number.ok_or_else(|| match self.spelling.thousands {

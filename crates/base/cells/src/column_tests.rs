@@ -10,13 +10,7 @@ use super::*;
 use crate::DateOrder;
 
 fn rules(column_type: ColumnType) -> CellRules {
-    CellRules {
-        column_type,
-        zone: time::zone("Asia/Shanghai").expect("known"),
-        has_compact_dates: false,
-        is_identifier: false,
-        spelling: Spelling::default(),
-    }
+    CellRules::new(column_type, time::zone("Asia/Shanghai").expect("known"))
 }
 
 fn read(column_type: ColumnType, text: &str) -> Result<String, String> {

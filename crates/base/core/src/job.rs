@@ -33,6 +33,19 @@ pub struct ShardPlan {
     pub within: Option<Predicate>,
 }
 
+impl ShardPlan {
+    /// A plan that reads no rows and has no row scope.
+    pub fn new(predicates: Vec<Predicate>, tags: Vec<TagSlot>, as_of: AsOf) -> Self {
+        Self {
+            predicates,
+            tags,
+            rows: RowPlan::default(),
+            as_of,
+            within: None,
+        }
+    }
+}
+
 /// What a worker needs in order to compute tags of one shard.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagJobSpec {

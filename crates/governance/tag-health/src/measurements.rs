@@ -11,7 +11,7 @@ use tagma_core::{
     job::ShardPlan,
     quality::Share,
     schema::{Name, TagKind},
-    segment::{Bound, Expr, Predicate, RowPlan, TagSlot, parse},
+    segment::{Bound, Expr, Predicate, TagSlot, parse},
     tag_checks::{groups, stability},
     time::MICROS_PER_DAY,
 };
@@ -222,18 +222,14 @@ async fn psi(
         kind: version.definition.kind,
         version: Some(version.version),
     });
-    let plan = ShardPlan {
-        predicates: vec![Predicate::All, Predicate::All],
-        tags: slots.into(),
-        rows: RowPlan::default(),
-        as_of: snapshot.as_of(),
-        within: None,
-    };
+    let plan = ShardPlan::new(
+        vec![Predicate::All, Predicate::All],
+        slots.into(),
+        snapshot.as_of(),
+    );
     let spec = TallySpec {
         tags: vec![(0, grouping.clone()), (1, grouping)],
-        overlaps: false,
-        keys: None,
-        scores: None,
+        ..TallySpec::default()
     };
     let tally = snapshot.tally(&plan, &spec).await?;
     Ok(match tally.tags.as_slice() {

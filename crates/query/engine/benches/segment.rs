@@ -81,17 +81,11 @@ fn section(slot: usize) -> Option<Arc<TagSection>> {
 
 fn tag(slot: usize) -> Box<Node> {
     let value_type = TAGS[slot].1.value_type();
-    Box::new(Node {
-        value_type,
-        kind: NodeKind::Tag(slot),
-    })
+    Box::new(Node::tag(slot, value_type))
 }
 
 fn literal(value: Value) -> Box<Node> {
-    Box::new(Node {
-        value_type: value.value_type(),
-        kind: NodeKind::Literal(value),
-    })
+    Box::new(Node::literal(value))
 }
 
 fn leaf(kind: NodeKind) -> Predicate {

@@ -62,12 +62,7 @@ impl Previewer<'_> {
         sets.extend(bound.predicates.iter().cloned());
         sets.extend([in_several(&bound.predicates), Predicate::All]);
         let question = selections::question(self.context, &self.point, &bound.asking(sets)).await?;
-        let spec = TallySpec {
-            tags: Vec::new(),
-            overlaps: false,
-            keys: None,
-            scores: None,
-        };
+        let spec = TallySpec::default();
         let sizes = self
             .context
             .router

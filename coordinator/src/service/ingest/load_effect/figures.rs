@@ -159,10 +159,7 @@ async fn measure(
         loaded_rows: loads.iter().map(|load| load.rows).sum(),
     };
     let queries = queries(context, point, table, budget, loads)?;
-    let read = ReadRequest {
-        index: Some(since),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_index(since);
     let earlier = ReadPoint::resolve(context, &read).await.ok();
     let mut figures = read_figures(context, &queries, earlier.as_ref(), Some(point)).await;
     figures.retain(|figure| figure.after.is_some());

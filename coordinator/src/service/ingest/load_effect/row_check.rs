@@ -136,10 +136,7 @@ async fn unknown_values(
 
 /// A snapshot with everything that is committed, such as the previous file of the same command.
 pub(in super::super) async fn latest_point(context: &Context) -> Result<ReadPoint> {
-    let read = ReadRequest {
-        linearizable: true,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::linearizable();
     ReadPoint::resolve(context, &read).await
 }
 

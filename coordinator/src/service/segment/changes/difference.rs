@@ -194,10 +194,7 @@ mod tests {
         let both = at_index_of(before, decided);
         assert_eq!((both.index, both.as_of), (Some(LogIndex(9)), Some(AsOf(1))));
         assert_eq!(both.at_least, None, "that was waited for");
-        let named = ReadRequest {
-            index: Some(LogIndex(3)),
-            ..ReadRequest::default()
-        };
+        let named = ReadRequest::at_index(LogIndex(3));
         assert_eq!(at_index_of(named.clone(), decided), named);
     }
 

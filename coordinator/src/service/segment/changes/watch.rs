@@ -124,11 +124,7 @@ impl SegmentService {
     }
 
     async fn people_at(&self, segment: &Name, moment: Moment) -> Result<Vec<OneId>> {
-        let read = ReadRequest {
-            index: Some(moment.index),
-            as_of: Some(moment.as_of),
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_moment(moment.index, moment.as_of);
         let point = ReadPoint::resolve(self.context(), &read).await?;
         let bound = point.bind(&[&Expr::Segment(segment.clone())])?;
         members_of(self.context(), &point, &bound).await

@@ -161,10 +161,8 @@ fn tally_spec(point: &dyn Snapshot, path: &PathStep, steps: u32) -> Result<Tally
         ..KeyCuts::new(Key::OneId, Vec::new())
     };
     Ok(TallySpec {
-        tags: Vec::new(),
-        overlaps: false,
         keys: Some(keys),
-        scores: None,
+        ..TallySpec::default()
     })
 }
 

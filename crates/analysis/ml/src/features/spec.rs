@@ -117,13 +117,7 @@ impl PredictionSpec {
 }
 
 pub(crate) fn all_rows(table: &TableSchema) -> RowSelection {
-    RowSelection {
-        table: table.name.clone(),
-        events: Vec::new(),
-        filter: None,
-        days: None,
-        business_event: None,
-    }
+    RowSelection::all_of(table.name.clone())
 }
 
 pub(crate) fn find_table<'a>(name: &Name, tables: &'a [TableSchema]) -> Result<&'a TableSchema> {

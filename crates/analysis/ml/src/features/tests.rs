@@ -55,13 +55,7 @@ fn column(text: &str) -> ColumnRef {
 }
 
 fn spec(table: &str) -> PredictionSpec {
-    let outcome = RowSelection {
-        table: Name::new(table).unwrap(),
-        events: Vec::new(),
-        filter: None,
-        days: None,
-        business_event: None,
-    };
+    let outcome = RowSelection::all_of(Name::new(table).unwrap());
     PredictionSpec {
         outcome,
         horizon_days: 30,

@@ -101,14 +101,7 @@ impl Catalog {
         let body: RefusalsBody = serde_json::from_str(&record.body).unwrap_or_default();
         let parts = record.objects.iter().enumerate().map(|(at, object)| {
             let (identifiers, people) = body.sizes.get(at).copied().unwrap_or_default();
-            KeptList {
-                entries: object.clone(),
-                identifiers,
-                people,
-                changed: 0,
-                frozen: None,
-                creator: None,
-            }
+            KeptList::new(object.clone(), identifiers, people)
         });
         StoredRefusals {
             revision: Some(record.revision),

@@ -57,6 +57,18 @@ pub struct PartnerImport {
 }
 
 impl KeptList {
+    /// A list that is not frozen, has no creator and has not been committed.
+    pub fn new(entries: ObjectRef, identifiers: u64, people: u64) -> Self {
+        Self {
+            entries,
+            identifiers,
+            people,
+            changed: 0,
+            frozen: None,
+            creator: None,
+        }
+    }
+
     /// How the list was imported, if it is a partner audience.
     pub fn partner(&self) -> Option<&PartnerImport> {
         self.frozen.as_ref()?.partner.as_ref()

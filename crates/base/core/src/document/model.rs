@@ -227,11 +227,8 @@ fn outcomes_table(tables: &[TableSchema]) -> Name {
 /// The rows and columns that a predicted tag's form mentions, each as a row selection.
 fn named_rows(form: &ModelForm) -> Vec<RowSelection> {
     let with_column = |table: &Name, column: &Name| RowSelection {
-        table: table.clone(),
-        events: Vec::new(),
         filter: Some(format!("{} IS NOT NULL", quoted(column))),
-        days: None,
-        business_event: None,
+        ..RowSelection::all_of(table.clone())
     };
     let mut named = vec![form.rows.clone()];
     named.extend(form.eligible.clone());

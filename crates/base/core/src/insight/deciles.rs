@@ -117,9 +117,7 @@ impl Tenths {
         let tags: Vec<_> = tags.collect();
         (!tags.is_empty()).then_some(TallySpec {
             tags,
-            overlaps: false,
-            keys: None,
-            scores: None,
+            ..TallySpec::default()
         })
     }
 

@@ -134,8 +134,7 @@ impl Inquiry {
         Some(TallySpec {
             tags: tags.collect(),
             overlaps: is_first && self.wants_overlaps,
-            keys: None,
-            scores: None,
+            ..TallySpec::default()
         })
     }
 

@@ -241,6 +241,20 @@ pub enum NodeKind {
 }
 
 impl Node {
+    /// The value of the tag in a slot of the plan.
+    pub fn tag(slot: usize, value_type: ValueType) -> Self {
+        let kind = NodeKind::Tag(slot);
+        Self { value_type, kind }
+    }
+
+    /// A constant, of the type of its value.
+    pub fn literal(value: Value) -> Self {
+        Self {
+            value_type: value.value_type(),
+            kind: NodeKind::Literal(value),
+        }
+    }
+
     /// The operands, in order.
     pub fn operands(&self) -> Vec<&Self> {
         match &self.kind {

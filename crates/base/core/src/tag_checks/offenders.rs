@@ -9,12 +9,7 @@ use crate::{
 /// The people who violate a test of the tag in slot 0 of the plan; `None` if the test is not about
 /// individual people. `others` are the strings of a set tag that the test does not list.
 pub fn offenders(test: &TagTest, kind: TagKind, others: &[String]) -> Option<Predicate> {
-    let value = || {
-        Box::new(Node {
-            value_type: kind.value_type(),
-            kind: NodeKind::Tag(0),
-        })
-    };
+    let value = || Box::new(Node::tag(0, kind.value_type()));
     match test {
         TagTest::Range { min, max } => {
             let beyond = |op, end: &Value| {
@@ -62,8 +57,5 @@ fn leaf(kind: NodeKind) -> Predicate {
 }
 
 fn literal(value: &Value) -> Box<Node> {
-    Box::new(Node {
-        value_type: value.value_type(),
-        kind: NodeKind::Literal(value.clone()),
-    })
+    Box::new(Node::literal(value.clone()))
 }

@@ -12,9 +12,7 @@ use arrow::{
     datatypes::{Field, Schema},
     error::ArrowError,
 };
-use tagma_cells::{
-    Cell, CellRules, ColumnBuilder, Spelling, cells_for, column_data_type, key_column,
-};
+use tagma_cells::{Cell, CellRules, ColumnBuilder, cells_for, column_data_type, key_column};
 use tagma_core::{
     ErrorKind, Message, ShardId,
     catalog::ProducerId,
@@ -108,19 +106,7 @@ struct Rows<'t> {
 impl<'t> Rows<'t> {
     fn new(table: &TableSchema, columns: &'t [(&'t str, ColumnType)], zone: Zone) -> Self {
         let builder = |(name, column_type): &(&str, ColumnType)| {
-            ColumnBuilder::new(CellRules {
-                column_type: *column_type,
-                zone,
-                has_compact_dates: table
-                    .time
-                    .as_ref()
-                    .is_some_and(|time| time.as_str() == *name),
-                is_identifier: table
-                    .identifiers
-                    .iter()
-                    .any(|(_, column)| column.as_str() == *name),
-                spelling: Spelling::default(),
-            })
+            ColumnBuilder::new(CellRules::of_table(table, name, *column_type, zone))
         };
         let accepts_json = |(name, column_type): &(&str, ColumnType)| {
             let mut identifiers = table.identifiers.iter();

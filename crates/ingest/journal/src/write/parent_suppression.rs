@@ -4,7 +4,7 @@
 //! is dropped suppresses its key too, so that its children do not wait for it.
 
 use arrow::array::RecordBatch;
-use tagma_cells::{CellRules, ColumnBuilder, Spelling};
+use tagma_cells::{CellRules, ColumnBuilder};
 use tagma_core::{schema::TableSchema, time::Zone};
 use tagma_identity::{HashKey, IdentifierHash, IdentityMap};
 
@@ -35,13 +35,8 @@ pub(super) fn key_of_letter<'v>(
     let mut columns = Vec::new();
     for name in child.parent_key()? {
         let name = name.as_str();
-        let mut builder = ColumnBuilder::new(CellRules {
-            column_type: child.column(name)?.column_type,
-            zone: Zone::UTC,
-            has_compact_dates: false,
-            is_identifier: false,
-            spelling: Spelling::default(),
-        });
+        let mut builder =
+            ColumnBuilder::new(CellRules::new(child.column(name)?.column_type, Zone::UTC));
         builder.append(value_of(name)?).ok()?;
         columns.push((name, builder.finish()));
     }

@@ -135,14 +135,11 @@ impl PlannedSearch {
             };
             let people = self.people.clone();
             readers.push(PlannedRows {
-                scan: Some(KeyScan {
-                    table: table.clone(),
-                    from: self.from,
-                    rows: ScannedRows::Planned { people, earliest },
-                    places: false,
-                    columns: Vec::new(),
-                    within: None,
-                }),
+                scan: Some(KeyScan::new(
+                    table.clone(),
+                    self.from,
+                    ScannedRows::Planned { people, earliest },
+                )),
                 table: table.clone(),
                 zone,
                 types,

@@ -15,7 +15,7 @@
 use std::collections::HashMap;
 
 use arrow::array::RecordBatch;
-use tagma_cells::{CellRules, ColumnBuilder, Spelling};
+use tagma_cells::{CellRules, ColumnBuilder};
 use tagma_core::{
     catalog::{Catalog, RELATED_TABLES_LEVEL},
     schema::TableSchema,
@@ -489,11 +489,8 @@ fn letter_time(table: &TableSchema, zone: Zone, original: &str) -> Option<i64> {
         let is_time = name == table.time;
         let name = name.filter(|name| is_time || Some(name) == table.version.as_ref())?;
         let mut builder = ColumnBuilder::new(CellRules {
-            column_type: table.column(name.as_str())?.column_type,
-            zone,
             has_compact_dates: is_time,
-            is_identifier: false,
-            spelling: Spelling::default(),
+            ..CellRules::new(table.column(name.as_str())?.column_type, zone)
         });
         builder.append(&text).ok()?;
         instant(&builder.finish(), 0, zone)

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use arrow::array::AsArray;
-use tagma_cells::{CellRules, Spelling};
+use tagma_cells::CellRules;
 use tagma_client::Progress;
 use tagma_core::{message, schema::ColumnType};
 use tagma_proto::pb::segment::v1::{
@@ -164,11 +164,11 @@ pub(crate) fn text_plan(scanned: &Scan, ids: &[IdColumn]) -> FilePlan {
             name: column.name.clone(),
             path: column.path.clone(),
             rules: CellRules {
-                column_type: known.map_or(ColumnType::Text, |guess| guess.column_type),
-                zone: tagma_core::time::Zone::UTC,
-                has_compact_dates: false,
                 is_identifier: is_wanted,
-                spelling: Spelling::default(),
+                ..CellRules::new(
+                    known.map_or(ColumnType::Text, |guess| guess.column_type),
+                    tagma_core::time::Zone::UTC,
+                )
             },
         }
     });

@@ -1,11 +1,9 @@
 //! JSON objects as one write, for a source that is not a log. They are read as messages are.
 
-use std::time::Duration;
-
 use tagma_core::{schema::TableSchema, time::Zone};
 use tagma_proto::pb::ingest::v1::WriteRequest;
 
-use super::{StartFrom, StreamOptions, entry::Entry, rows::RowsBuilder};
+use super::{StreamOptions, entry::Entry, rows::RowsBuilder};
 
 /// The write of `objects` without its producer. They are numbered from `first_row`, and invalid
 /// ones become dead letters.
@@ -16,18 +14,8 @@ pub(crate) fn json_write(
     objects: Vec<String>,
 ) -> WriteRequest {
     let mut builder = RowsBuilder::new(&StreamOptions {
-        log_name: String::new(),
-        table: table.clone(),
-        zone,
         ignores_unknown: true,
-        from: StartFrom::Earliest,
-        skips_deleted: false,
-        allows_rewind: false,
-        changes: None,
-        tombstones_delete: None,
-        until_end: false,
-        linger: Duration::ZERO,
-        discover_every: Duration::ZERO,
+        ..StreamOptions::new(String::new(), table.clone(), zone)
     });
     for (offset, object) in (first_row as i64..).zip(objects) {
         builder.push(&Entry {

@@ -47,6 +47,24 @@ pub struct StreamOptions {
 }
 
 impl StreamOptions {
+    /// Options that read from the earliest message, tolerate nothing and never wait.
+    pub(super) fn new(log_name: String, table: TableSchema, zone: Zone) -> Self {
+        Self {
+            log_name,
+            table,
+            zone,
+            ignores_unknown: false,
+            from: StartFrom::Earliest,
+            skips_deleted: false,
+            allows_rewind: false,
+            tombstones_delete: None,
+            changes: None,
+            until_end: false,
+            linger: Duration::ZERO,
+            discover_every: Duration::ZERO,
+        }
+    }
+
     /// The producer of a partition.
     pub fn producer(&self, partition: i32) -> String {
         format!("{}/{partition}/{}", self.log_name, self.table.name)

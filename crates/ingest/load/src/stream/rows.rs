@@ -12,7 +12,7 @@ use arrow::{
     datatypes::{Field, Schema, SchemaRef},
 };
 use tagma_cells::column_data_type;
-use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells_for, key_column};
+use tagma_cells::{Cell, CellRules, ColumnBuilder, cells_for, key_column};
 use tagma_core::{
     Message,
     schema::{ColumnType, DELETED_COLUMN, Name, TableKind, TableSchema},
@@ -95,13 +95,8 @@ impl RowsBuilder {
             Field::new(name.as_str(), column_data_type(*column_type), true)
         };
         let builder = |(name, column_type): &(Name, ColumnType)| {
-            ColumnBuilder::new(CellRules {
-                column_type: *column_type,
-                zone: options.zone,
-                has_compact_dates: table.time.as_ref() == Some(name),
-                is_identifier: table.identifiers.iter().any(|(_, column)| column == name),
-                spelling: Spelling::default(),
-            })
+            let rules = CellRules::of_table(table, name.as_str(), *column_type, options.zone);
+            ColumnBuilder::new(rules)
         };
         let accepts_json = |(name, column_type): &(Name, ColumnType)| {
             let mut identifiers = table.identifiers.iter();

@@ -1,17 +1,12 @@
 //! What messages become.
 
-use std::time::Duration;
-
 use arrow::{array::RecordBatch, ipc::reader::StreamReader};
 use tagma_core::{
     schema::{Column, TableKind, TableSchema},
     time,
 };
 
-use super::{
-    super::{Message, StartFrom},
-    *,
-};
+use super::{super::Message, *};
 
 fn name(text: &str) -> Name {
     Name::new(text).expect("a name")
@@ -22,33 +17,25 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
         name: name(text),
         column_type,
     };
+    let table = TableSchema {
+        columns: vec![
+            column("paid_at", ColumnType::Timestamp),
+            column(
+                "order_total",
+                ColumnType::Decimal {
+                    precision: 12,
+                    scale: 2,
+                },
+            ),
+        ],
+        time: Some(name("paid_at")),
+        identifiers: vec![(name("phone"), name("mobile"))],
+        ..TableSchema::new(name("t"), TableKind::Events)
+    };
+    let zone = time::zone("Asia/Shanghai").expect("a zone");
     RowsBuilder::new(&StreamOptions {
-        log_name: "kafka/main/t".to_owned(),
-        table: TableSchema {
-            columns: vec![
-                column("paid_at", ColumnType::Timestamp),
-                column(
-                    "order_total",
-                    ColumnType::Decimal {
-                        precision: 12,
-                        scale: 2,
-                    },
-                ),
-            ],
-            time: Some(name("paid_at")),
-            identifiers: vec![(name("phone"), name("mobile"))],
-            ..TableSchema::new(name("t"), TableKind::Events)
-        },
-        zone: time::zone("Asia/Shanghai").expect("a zone"),
         ignores_unknown,
-        from: StartFrom::Earliest,
-        skips_deleted: false,
-        allows_rewind: false,
-        tombstones_delete: None,
-        changes: None,
-        until_end: false,
-        linger: Duration::ZERO,
-        discover_every: Duration::ZERO,
+        ..StreamOptions::new("kafka/main/t".to_owned(), table, zone)
     })
 }
 

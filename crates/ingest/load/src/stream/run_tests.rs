@@ -127,26 +127,19 @@ impl Bench {
 
 fn options() -> StreamOptions {
     let name = |text: &str| Name::new(text).expect("a name");
+    let table = TableSchema {
+        columns: vec![Column {
+            name: name("n"),
+            column_type: ColumnType::Int,
+        }],
+        identifiers: vec![(name("crm_id"), name("who"))],
+        ..TableSchema::new(name("visits"), TableKind::Events)
+    };
+    let zone = time::zone("UTC").expect("a zone");
     StreamOptions {
-        log_name: "kafka/main/visits".to_owned(),
-        table: TableSchema {
-            columns: vec![Column {
-                name: name("n"),
-                column_type: ColumnType::Int,
-            }],
-            identifiers: vec![(name("crm_id"), name("who"))],
-            ..TableSchema::new(name("visits"), TableKind::Events)
-        },
-        zone: time::zone("UTC").expect("a zone"),
-        ignores_unknown: false,
-        from: StartFrom::Earliest,
-        skips_deleted: false,
-        allows_rewind: false,
-        tombstones_delete: None,
-        changes: None,
-        until_end: false,
         linger: Duration::from_millis(1),
         discover_every: Duration::from_millis(1),
+        ..StreamOptions::new("kafka/main/visits".to_owned(), table, zone)
     }
 }
 

@@ -101,15 +101,12 @@ pub(crate) fn plan_any_header(
             name: name.clone(),
             path: column.path.clone(),
             rules: CellRules {
-                column_type,
-                zone,
-                has_compact_dates: table.time.as_ref() == Some(name),
-                is_identifier: table.identifiers.iter().any(|(_, column)| column == name),
                 spelling: Spelling {
                     numeric_times: has_numeric_times(column, column_type),
                     text_times: column.has_text_times,
                     ..column.spelling.unwrap_or(scan.spelling)
                 },
+                ..CellRules::of_table(table, name.as_str(), column_type, zone)
             },
         });
     }
@@ -117,11 +114,8 @@ pub(crate) fn plan_any_header(
         name,
         path: None,
         rules: CellRules {
-            column_type,
-            zone,
-            has_compact_dates: false,
-            is_identifier: false,
             spelling: Spelling::PLAIN,
+            ..CellRules::new(column_type, zone)
         },
     };
     if table.has_computed_key() && !scan.headings().contains(&row_key_name()) {

@@ -38,22 +38,8 @@ fn sample(source: &str, columns: &str) -> TableSample {
 
 fn table(table: &str, sample: usize) -> PlannedTable {
     PlannedTable {
-        name: name(table),
-        samples: vec![sample],
-        exists: false,
-        kind: TableKind::Keyed,
         key: vec![name("id")],
-        identifiers: Vec::new(),
-        time: None,
-        updated: None,
-        parent: None,
-        lookups: Vec::new(),
-        guests_by: Vec::new(),
-        required: Vec::new(),
-        gains_columns: false,
-        excluded: Vec::new(),
-        sensitive: Vec::new(),
-        is_state: None,
+        ..PlannedTable::new(name(table), vec![sample], TableKind::Keyed)
     }
 }
 

@@ -68,6 +68,30 @@ pub struct PlannedTable {
     pub is_state: Option<bool>,
 }
 
+impl PlannedTable {
+    /// A new table, with no decision about its columns yet.
+    pub fn new(name: Name, samples: Vec<usize>, kind: TableKind) -> Self {
+        Self {
+            name,
+            samples,
+            exists: false,
+            kind,
+            key: Vec::new(),
+            identifiers: Vec::new(),
+            time: None,
+            updated: None,
+            parent: None,
+            lookups: Vec::new(),
+            guests_by: Vec::new(),
+            required: Vec::new(),
+            gains_columns: false,
+            excluded: Vec::new(),
+            sensitive: Vec::new(),
+            is_state: None,
+        }
+    }
+}
+
 /// A column that identifies people.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedIdentifier {

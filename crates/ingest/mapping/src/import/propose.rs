@@ -184,22 +184,15 @@ fn new_table(sources: &[Source<'_>], decisions: &[Decision], position: usize) ->
     lookups.dedup_by_key(|link| link.target);
     let has_time = is_activity && kind != TableKind::Attributes;
     let mut table = PlannedTable {
-        name: source.name.clone(),
-        samples: source.samples.clone(),
-        exists: false,
-        kind,
         key: source.names(if kind.has_key() { &source.key[..] } else { &[] }),
         identifiers: decision.identifiers.clone(),
         time: source.time().filter(|_| has_time).map(name_of),
         updated: source.updated().map(name_of),
         parent: decision.parent.map(table_link),
         lookups: Vec::from_iter(lookups.into_iter().map(table_link)),
-        guests_by: Vec::new(),
-        required: Vec::new(),
-        gains_columns: false,
         excluded: source.excluded.clone(),
-        sensitive: Vec::new(),
         is_state: is_state(source).filter(|_| is_activity),
+        ..PlannedTable::new(source.name.clone(), source.samples.clone(), kind)
     };
     table.sensitive = sensitive_columns(source, &table);
     table

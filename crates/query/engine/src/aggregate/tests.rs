@@ -9,7 +9,7 @@ use tagma_core::{
     LogIndex, OneId, ShardId, TagVersion, Value, ValueType,
     insight::{GroupTally, Grouping, TagTally, Tally, TallySpec, VALUES_MAX, cells},
     schema::{Name, TagKind},
-    segment::{Key, KeyCuts, Node, NodeKind, Predicate, Ranking, TagSlot},
+    segment::{Key, KeyCuts, Node, Predicate, Ranking, TagSlot},
 };
 
 use super::{Baseline, Tallier};
@@ -78,12 +78,7 @@ impl World {
                 version: section.is_some().then_some(TagVersion(1)),
             });
         let slots: Vec<TagSlot> = slots.collect();
-        let set = |slot| {
-            Predicate::Leaf(Node {
-                value_type: ValueType::Bool,
-                kind: NodeKind::Tag(slot),
-            })
-        };
+        let set = |slot| Predicate::Leaf(Node::tag(slot, ValueType::Bool));
         let sets = (0..self.sets).map(set).chain([Predicate::All]);
         let sets: Vec<Predicate> = sets.collect();
         let program = Program::compile_steps(&sets, &slots, &self.sections());
@@ -224,9 +219,7 @@ fn counts_are_those_of_people_one_by_one() {
         let tags = (0..world.tags.len()).map(|slot| (slot, grouping(random, &world, slot)));
         let spec = TallySpec {
             tags: tags.collect(),
-            overlaps: false,
-            keys: None,
-            scores: None,
+            ..TallySpec::default()
         };
         let found = tally(&world, &spec);
         for ((slot, grouping), found) in spec.tags.iter().zip(found.tags) {
@@ -255,9 +248,7 @@ fn baselines_are_corrected_for_who_is_alive() {
         let tags = (0..world.tags.len()).map(|slot| (slot, grouping(random, &world, slot)));
         let spec = TallySpec {
             tags: tags.collect(),
-            overlaps: false,
-            keys: None,
-            scores: None,
+            ..TallySpec::default()
         };
         let mut baselines = vec![None; spec.tags.len()];
         for dead in [world.dead, 0, world.population * 3 / 4, world.population] {
@@ -278,19 +269,14 @@ fn a_ranking_is_the_start_of_the_sorted_people() {
         let ordered = world.tags.iter().enumerate();
         for (slot, (_, _, model)) in ordered.filter(|(_, tag)| tag.0.is_ordered()) {
             let limit = *random.pick(&[1, 2, 50, 1_000, 30_000]);
-            let key = Key::Value(Node {
-                value_type: ValueType::Int,
-                kind: NodeKind::Tag(slot),
-            });
+            let key = Key::Value(Node::tag(slot, ValueType::Int));
             let keys = KeyCuts {
                 ranked: Some(limit),
                 ..KeyCuts::new(key, Vec::new())
             };
             let spec = TallySpec {
-                tags: Vec::new(),
-                overlaps: false,
                 keys: Some(keys),
-                scores: None,
+                ..TallySpec::default()
             };
             let people = world.alive().filter(|one| world.holds(0, *one));
             let people = people.filter_map(|one| Some((raw(model.get(&one)?), one)));
@@ -334,10 +320,8 @@ fn overlaps_are_those_of_people_one_by_one() {
         let sets = random.between(2, 10) as usize;
         let world = World::new(random, sets);
         let spec = TallySpec {
-            tags: Vec::new(),
             overlaps: true,
-            keys: None,
-            scores: None,
+            ..TallySpec::default()
         };
         let found = tally(&world, &spec).overlaps;
         let expected = cells(sets - 1).into_iter().map(|cell| {

@@ -230,10 +230,7 @@ mod tests {
     use super::*;
 
     fn literal(value: Value) -> Box<Node> {
-        Box::new(Node {
-            value_type: value.value_type(),
-            kind: NodeKind::Literal(value),
-        })
+        Box::new(Node::literal(value))
     }
 
     fn arithmetic(op: ArithmeticOp, left: i128, right: i128) -> Node {

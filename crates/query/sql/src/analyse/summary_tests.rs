@@ -18,15 +18,7 @@ fn known(sql: &str) -> SqlSummary {
 }
 
 fn question(sql: &str) -> Question {
-    Question {
-        sql: sql.to_owned(),
-        zone: Zone::UTC,
-        as_of: AsOf(0),
-        tables: Vec::new(),
-        tags: Vec::new(),
-        tag: None,
-        comments: Default::default(),
-    }
+    Question::new(sql, Zone::UTC, AsOf(0))
 }
 
 fn listed(names: &BTreeSet<Name>) -> String {

@@ -55,13 +55,9 @@ fn offline_plan(
     tags: Vec<(Name, TagKind)>,
 ) -> Option<LogicalPlan> {
     let question = Question {
-        sql: sql.to_owned(),
-        zone: Zone::UTC,
-        as_of: AsOf(0),
         tables,
         tags,
-        tag: None,
-        comments: Default::default(),
+        ..Question::new(sql, Zone::UTC, AsOf(0))
     };
     let context = planning_session(&question.of_nobody()).ok()?;
     // All tables are in memory, so planning never waits.

@@ -35,6 +35,19 @@ pub struct Question {
 }
 
 impl Question {
+    /// A query that is no tag, and knows no tables and no tags.
+    pub(crate) fn new(sql: &str, zone: Zone, as_of: AsOf) -> Self {
+        Self {
+            sql: sql.to_owned(),
+            zone,
+            as_of,
+            tables: Vec::new(),
+            tags: Vec::new(),
+            tag: None,
+            comments: BTreeMap::new(),
+        }
+    }
+
     /// A session that knows the tables and tags and nobody's rows.
     pub(crate) fn of_nobody(&self) -> SessionSpec {
         let empty = |schema: &TableSchema| {

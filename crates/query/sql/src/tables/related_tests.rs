@@ -359,14 +359,7 @@ fn a_child_of_an_erased_person_keeps_its_key_until_the_purge() {
         };
         Arc::make_mut(&mut at.erased).add(shard(), LogIndex(7), erasure);
         for rows in [ScannedRows::NotOutranked, ScannedRows::All] {
-            let scan = KeyScan {
-                table: table.clone(),
-                from: 0,
-                rows,
-                places: false,
-                columns: Vec::new(),
-                within: None,
-            };
+            let scan = KeyScan::new(table.clone(), 0, rows);
             let found = read(scan_keys(&world.runtime, at.clone(), scan).expect("opens"));
             assert_eq!(values(&found, "id"), [0, 1, 2]);
             for batch in &found {
@@ -382,12 +375,8 @@ fn key_scans_include_rows_without_a_person() {
     let rows = mixed_rows();
     let at = add(&mut world, &lines(), &rows);
     let scan = KeyScan {
-        table: lines(),
-        from: 0,
-        rows: ScannedRows::All,
         places: true,
-        columns: Vec::new(),
-        within: None,
+        ..KeyScan::new(lines(), 0, ScannedRows::All)
     };
     let found = read(scan_keys(&world.runtime, at, scan).expect("opens"));
     assert_eq!(values(&found, "id"), Vec::from_iter(0..30));

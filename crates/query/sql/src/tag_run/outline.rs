@@ -249,13 +249,8 @@ impl Planner {
 
     fn session(&self, zone: Zone, stop: &Stop) -> Result<SessionState> {
         let question = Question {
-            sql: String::new(),
-            zone,
-            as_of: AsOf(0),
             tables: self.tables.to_vec(),
-            tags: Vec::new(),
-            tag: None,
-            comments: Default::default(),
+            ..Question::new("", zone, AsOf(0))
         };
         Ok(build_session(&self.runtime, &question.of_nobody(), stop)?.state())
     }

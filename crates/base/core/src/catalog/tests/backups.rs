@@ -47,14 +47,7 @@ fn lived_in() -> Log {
         ..PublishTags::new(JobId(log.index), object("tag/1/manifest"))
     }));
     for (key, replaces) in [("list/1/a", None), ("list/1/b", Some("list/1/a"))] {
-        let list = KeptList {
-            entries: object(key),
-            identifiers: 1,
-            people: 0,
-            changed: 0,
-            frozen: None,
-            creator: None,
-        };
+        let list = KeptList::new(object(key), 1, 0);
         let kept = log.apply(Command::KeepList(Box::new(KeepList {
             name: name("staff"),
             replaces: replaces.map(str::to_owned),

@@ -65,12 +65,8 @@ fn a_list_keeps_its_creator() {
             name: name("a"),
             replaces: replaces.map(str::to_owned),
             list: KeptList {
-                entries: object(key),
-                identifiers: 0,
-                people: 0,
-                changed: 0,
-                frozen: None,
                 creator: actor.map(account),
+                ..KeptList::new(object(key), 0, 0)
             },
         }))
     };

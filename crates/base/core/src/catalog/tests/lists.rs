@@ -6,14 +6,7 @@ fn keep(text: &str, replaces: Option<&str>, key: &str) -> Command {
     Command::KeepList(Box::new(KeepList {
         name: name(text),
         replaces: replaces.map(str::to_owned),
-        list: KeptList {
-            entries: object(key),
-            identifiers: 2,
-            people: 0,
-            changed: 0,
-            frozen: None,
-            creator: None,
-        },
+        list: KeptList::new(object(key), 2, 0),
     }))
 }
 

@@ -109,14 +109,7 @@ fn an_older_version_of_a_list_is_replaced_in_place() {
     let mut log = log_with_tags();
     let [old, newer, purged] = ["list/1/old", "list/1/newer", "list/1/purged"];
     for (replaces, key) in [(None, old), (Some(old.to_owned()), newer)] {
-        let list = KeptList {
-            entries: object(key),
-            identifiers: 2,
-            people: 2,
-            changed: 0,
-            frozen: None,
-            creator: None,
-        };
+        let list = KeptList::new(object(key), 2, 2);
         let name = name("l");
         log.apply(Command::KeepList(Box::new(KeepList {
             name,

@@ -235,6 +235,17 @@ impl fmt::Display for Threshold {
 }
 
 impl RowSelection {
+    /// Every row of `table`.
+    pub fn all_of(table: Name) -> Self {
+        Self {
+            table,
+            events: Vec::new(),
+            filter: None,
+            days: None,
+            business_event: None,
+        }
+    }
+
     /// The table with the parsed filter. Names are not resolved.
     ///
     /// # Errors

@@ -37,11 +37,8 @@ impl OrderLines {
     /// Why the text is not a condition.
     pub fn refund_rows(&self, table: &Name) -> Result<Option<Rows>, String> {
         let rows = self.refunds.as_ref().map(|condition| RowSelection {
-            table: table.clone(),
-            events: Vec::new(),
             filter: Some(condition.clone()),
-            days: None,
-            business_event: None,
+            ..RowSelection::all_of(table.clone())
         });
         rows.map(|rows| rows.filtered()).transpose()
     }

@@ -16,7 +16,7 @@ use crate::{
     schema::Name,
     segment::{
         nearest,
-        plan::{Node, NodeKind, Predicate, TagSlot},
+        plan::{Node, Predicate, TagSlot},
         row_plan::RowPlan,
         selection::{Order, bucket_lots},
         tree::{Expr, Literal, Scalar},
@@ -257,10 +257,7 @@ impl<'a> Binder<'a> {
         if place == self.slots.len() {
             self.slots.push(tag);
         }
-        Node {
-            value_type: self.slots[place].kind.value_type(),
-            kind: NodeKind::Tag(place),
-        }
+        Node::tag(place, self.slots[place].kind.value_type())
     }
 
     /// A type error that quotes `part` of the expression.

@@ -295,12 +295,7 @@ fn decimals_have_the_scale_of_their_node() {
 
 #[test]
 fn plans_that_no_binder_makes_are_errors() {
-    let literal = |value: Value| {
-        Box::new(Node {
-            value_type: value.value_type(),
-            kind: NodeKind::Literal(value),
-        })
-    };
+    let literal = |value: Value| Box::new(Node::literal(value));
     let node = Node {
         value_type: ValueType::Bool,
         kind: NodeKind::Compare {

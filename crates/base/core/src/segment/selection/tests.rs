@@ -4,7 +4,7 @@ use super::{Amount, Decision, Key, Next, Order, Selection, bucket_lots, lot};
 use crate::{
     id::{OneId, ShardId},
     segment::{
-        plan::{Node, NodeKind, Predicate},
+        plan::{Node, Predicate},
         scalar::contains_person,
         tests::generate::Random,
     },
@@ -73,10 +73,7 @@ fn the_first_are_those_of_a_sorted_list() {
     for seed in 0..400 {
         let random = &mut Random(seed);
         let people = draw(random);
-        let value = Node {
-            value_type: ValueType::Int,
-            kind: NodeKind::Tag(0),
-        };
+        let value = Node::tag(0, ValueType::Int);
         let draw_seed = random.next() as u32;
         for by in [Order::Greatest(value.clone()), Order::Lot(draw_seed)] {
             let amount = amount(random);

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use arrow::{array::AsArray, datatypes::TimestampMicrosecondType};
 use serde_json::Value as Json;
-use tagma_cells::{CellRules, ColumnBuilder, Members, Spelling};
+use tagma_cells::{CellRules, ColumnBuilder, Members};
 use tagma_client::Failure;
 use tagma_core::{
     message,
@@ -184,13 +184,7 @@ fn deletion_version(
 
 /// Unix microseconds, read as a timestamp column reads them.
 fn instant(text: &str, zone: Zone) -> Option<i64> {
-    let mut builder = ColumnBuilder::new(CellRules {
-        column_type: ColumnType::Timestamp,
-        zone,
-        has_compact_dates: false,
-        is_identifier: false,
-        spelling: Spelling::default(),
-    });
+    let mut builder = ColumnBuilder::new(CellRules::new(ColumnType::Timestamp, zone));
     builder.append(text).ok()?;
     let times = builder.finish();
     let mut times = times.as_primitive::<TimestampMicrosecondType>().iter();

@@ -10,7 +10,7 @@ use arrow::{
     datatypes::{DataType, Field, Schema},
 };
 use rand::{RngExt, SeedableRng, rngs::StdRng};
-use tagma_cells::{CellRules, Spelling};
+use tagma_cells::CellRules;
 use tagma_core::{
     quality::Reason,
     schema::{Column, ColumnType, Name, TableKind, TableSchema},
@@ -54,13 +54,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
     let columns = COLUMNS.map(|(text, column_type)| PlannedColumn {
         name: name(text),
         path: None,
-        rules: CellRules {
-            column_type,
-            zone: zone("UTC").expect("a zone"),
-            has_compact_dates: false,
-            is_identifier: false,
-            spelling: Spelling::default(),
-        },
+        rules: CellRules::new(column_type, zone("UTC").expect("a zone")),
     });
     let plan = FilePlan {
         columns: columns.into(),

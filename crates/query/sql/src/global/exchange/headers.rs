@@ -83,15 +83,8 @@ pub(super) fn read(headers: &HeaderMap) -> Result<Question> {
         return Err(DataFusionError::Configuration(message));
     }
     let zone = tagma_core::time::zone(&value::<String>(headers, ZONE)?);
-    Ok(Question {
-        sql: String::new(),
-        zone: zone.map_err(|_| invalid(ZONE))?,
-        as_of: AsOf(value(headers, AS_OF)?),
-        tables: Vec::new(),
-        tags: Vec::new(),
-        tag: None,
-        comments: Default::default(),
-    })
+    let zone = zone.map_err(|_| invalid(ZONE))?;
+    Ok(Question::new("", zone, AsOf(value(headers, AS_OF)?)))
 }
 
 #[cfg(test)]

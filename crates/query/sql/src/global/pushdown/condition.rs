@@ -253,10 +253,7 @@ fn literal_value(expr: &Expr, operand: &Operand) -> Option<Value> {
 }
 
 fn tag_node(slot: usize, kind: TagKind) -> Box<Node> {
-    Box::new(Node {
-        value_type: kind.value_type(),
-        kind: NodeKind::Tag(slot),
-    })
+    Box::new(Node::tag(slot, kind.value_type()))
 }
 
 fn leaf(kind: NodeKind) -> Predicate {
@@ -265,10 +262,7 @@ fn leaf(kind: NodeKind) -> Predicate {
 }
 
 fn compare(left: Box<Node>, op: CompareOp, value: Value) -> Predicate {
-    let right = Box::new(Node {
-        value_type: value.value_type(),
-        kind: NodeKind::Literal(value),
-    });
+    let right = Box::new(Node::literal(value));
     leaf(NodeKind::Compare { op, left, right })
 }
 

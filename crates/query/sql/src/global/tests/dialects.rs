@@ -127,14 +127,10 @@ impl Fixture {
         sql: &str,
         shards: u16,
     ) -> Result<(Vec<String>, Vec<Json>), String> {
+        let zone = zone(self.header["zone"].as_str().expect("a zone"));
         let question = Question {
-            sql: sql.to_owned(),
-            zone: zone(self.header["zone"].as_str().expect("a zone")),
-            as_of: AsOf(MARCH),
             tables: vec![schema()],
-            tags: Vec::new(),
-            tag: None,
-            comments: Default::default(),
+            ..Question::new(sql, zone, AsOf(MARCH))
         };
         let shard_at = |shard| ShardAt {
             shard,

@@ -18,13 +18,8 @@ const HOUR: i64 = DAY / 24;
 
 fn question(sql: &str, as_of: i64) -> Question {
     Question {
-        sql: sql.to_owned(),
-        zone: Zone::UTC,
-        as_of: AsOf(as_of),
         tables: vec![table("events", TableKind::Events)],
-        tags: Vec::new(),
-        tag: None,
-        comments: Default::default(),
+        ..Question::new(sql, Zone::UTC, AsOf(as_of))
     }
 }
 

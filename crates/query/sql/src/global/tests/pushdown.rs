@@ -173,13 +173,8 @@ impl Comparison {
 
     fn outcome(&self, sql: &str, shards: &[ShardAt]) -> Outcome {
         let question = Question {
-            sql: sql.to_owned(),
-            zone: zone("Asia/Shanghai"),
-            as_of: AsOf(MARCH),
-            tables: Vec::new(),
             tags: shards[0].people.tags(),
-            tag: None,
-            comments: Default::default(),
+            ..Question::new(sql, zone("Asia/Shanghai"), AsOf(MARCH))
         };
         let batches = asked_of(&self.world.runtime, question, shards.to_vec());
         let batches = batches.map_err(|error| {

@@ -134,11 +134,8 @@ impl<'e> MemberBuilder<'e> {
     fn new(members: &'e [MemberColumn], zone: Zone) -> Self {
         let columns = members.iter().map(|member| {
             let rules = CellRules {
-                column_type: member.column.column_type,
-                zone,
-                has_compact_dates: false,
-                is_identifier: false,
                 spelling: Spelling::PLAIN,
+                ..CellRules::new(member.column.column_type, zone)
             };
             member.is_requested.then(|| ColumnBuilder::new(rules))
         });
