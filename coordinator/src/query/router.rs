@@ -261,14 +261,11 @@ impl Router {
         recent: &Recent,
     ) -> Result<Vec<Vec<RecentRow>>> {
         let shard = recent.person.shard();
-        let cluster = catalog.cluster_id().to_owned();
-        self.ask(shard, index, |address, epoch| {
-            let (calls, cluster) = (self.calls.clone(), cluster.clone());
-            async move {
-                calls
-                    .recent_rows(&address, &cluster, index, (shard, epoch), recent)
-                    .await
-            }
+        let cluster = catalog.cluster_id();
+        self.ask(shard, index, |address, epoch| async move {
+            self.calls
+                .recent_rows(&address, cluster, index, (shard, epoch), recent)
+                .await
         })
         .await
     }
@@ -288,14 +285,11 @@ impl Router {
         if !catalog.shards.contains_key(&shard) {
             return Ok(None);
         }
-        let cluster = catalog.cluster_id().to_owned();
-        self.ask(shard, index, |address, epoch| {
-            let (calls, cluster) = (self.calls.clone(), cluster.clone());
-            async move {
-                calls
-                    .identifiers(&address, &cluster, index, (shard, epoch), oneid)
-                    .await
-            }
+        let cluster = catalog.cluster_id();
+        self.ask(shard, index, |address, epoch| async move {
+            self.calls
+                .identifiers(&address, cluster, index, (shard, epoch), oneid)
+                .await
         })
         .await
     }
@@ -313,14 +307,11 @@ impl Router {
         leavers: &Leavers,
     ) -> Result<CollectedRows> {
         let shard = leavers.shard;
-        let cluster = catalog.cluster_id().to_owned();
-        self.ask(shard, index, |address, epoch| {
-            let (calls, cluster) = (self.calls.clone(), cluster.clone());
-            async move {
-                calls
-                    .collect_rows(&address, &cluster, index, epoch, leavers)
-                    .await
-            }
+        let cluster = catalog.cluster_id();
+        self.ask(shard, index, |address, epoch| async move {
+            self.calls
+                .collect_rows(&address, cluster, index, epoch, leavers)
+                .await
         })
         .await
     }
@@ -336,14 +327,11 @@ impl Router {
         index: LogIndex,
         (shard, undone): (ShardId, &UndoneLoad),
     ) -> Result<Unsettled> {
-        let cluster = catalog.cluster_id().to_owned();
-        self.ask(shard, index, |address, epoch| {
-            let (calls, cluster) = (self.calls.clone(), cluster.clone());
-            async move {
-                calls
-                    .find_unsettled(&address, &cluster, index, (shard, epoch), undone)
-                    .await
-            }
+        let cluster = catalog.cluster_id();
+        self.ask(shard, index, |address, epoch| async move {
+            self.calls
+                .find_unsettled(&address, cluster, index, (shard, epoch), undone)
+                .await
         })
         .await
     }
@@ -359,14 +347,11 @@ impl Router {
         index: LogIndex,
         (shard, letters): (ShardId, &Letters),
     ) -> Result<(Bytes, bool)> {
-        let cluster = catalog.cluster_id().to_owned();
-        self.ask(shard, index, |address, epoch| {
-            let (calls, cluster) = (self.calls.clone(), cluster.clone());
-            async move {
-                calls
-                    .dead_letters(&address, &cluster, index, (shard, epoch), letters)
-                    .await
-            }
+        let cluster = catalog.cluster_id();
+        self.ask(shard, index, |address, epoch| async move {
+            self.calls
+                .dead_letters(&address, cluster, index, (shard, epoch), letters)
+                .await
         })
         .await
     }

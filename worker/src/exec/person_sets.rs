@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tagma_core::error::chain;
 use tagma_core::limits::LOOKUP_BYTES_MAX;
-use tagma_core::segment::scalar::EvalError;
 use tagma_core::{OneId, Value};
 use tagma_engine::eval::{self, Evaluator};
 
@@ -52,7 +52,7 @@ pub fn person_sets(
             .holds
             .push(match evaluator.holds(ordinal, predicate) {
                 Ok(holds) => Ok(holds),
-                Err(eval::Error::Condition(error)) => Err(told(&error)),
+                Err(eval::Error::Condition(error)) => Err(chain(&error)),
                 Err(error) => return Err(error.into()),
             });
     }
@@ -88,15 +88,4 @@ fn ambiguous_set(value: Value) -> Option<Vec<String>> {
         Value::Set(strings) if strings.iter().any(is_ambiguous) => Some(strings),
         _ => None,
     }
-}
-
-/// The error with its causes.
-fn told(error: &EvalError) -> String {
-    let mut text = error.to_string();
-    let mut cause = std::error::Error::source(error);
-    while let Some(source) = cause {
-        text = format!("{text}: {source}");
-        cause = source.source();
-    }
-    text
 }

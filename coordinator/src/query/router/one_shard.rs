@@ -57,15 +57,11 @@ impl Router {
         person: OneId,
     ) -> Result<Option<Vec<Vec<Value>>>> {
         let shard = person.shard();
-        let cluster = catalog.cluster_id().to_owned();
-        self.ask(shard, index, |address, epoch| {
-            let calls = self.calls.clone();
-            let cluster = cluster.clone();
-            async move {
-                calls
-                    .person_lines(&address, &cluster, index, (shard, epoch), plan, person)
-                    .await
-            }
+        let cluster = catalog.cluster_id();
+        self.ask(shard, index, |address, epoch| async move {
+            self.calls
+                .person_lines(&address, cluster, index, (shard, epoch), plan, person)
+                .await
         })
         .await
     }

@@ -97,6 +97,14 @@ pub fn chain(error: &dyn std::error::Error) -> String {
     Vec::from_iter(errors.map(ToString::to_string)).join(": ")
 }
 
+/// The first error of type `E` among `error` and its sources.
+pub fn find_cause<'a, E: std::error::Error + 'static>(
+    error: &'a (dyn std::error::Error + 'static),
+) -> Option<&'a E> {
+    std::iter::successors(Some(error), |&error| error.source())
+        .find_map(|error| error.downcast_ref())
+}
+
 /// The result of a use case.
 pub type ServiceResult<T, E = ServiceError> = Result<T, E>;
 

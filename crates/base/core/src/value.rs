@@ -5,7 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    number::Decimal,
+    number::{Decimal, FLOAT_SCALE},
+    schema::ColumnType,
     time::{print_date, print_timestamp},
 };
 
@@ -36,6 +37,21 @@ impl ValueType {
         match self {
             Self::Decimal(scale) => scale,
             _ => 0,
+        }
+    }
+}
+
+impl ColumnType {
+    /// The type of such a column's values in the segment language.
+    pub fn value_type(self) -> ValueType {
+        match self {
+            Self::Bool => ValueType::Bool,
+            Self::Int => ValueType::Int,
+            Self::Float => ValueType::Decimal(FLOAT_SCALE),
+            Self::Decimal { scale, .. } => ValueType::Decimal(scale),
+            Self::Text => ValueType::Text,
+            Self::Date => ValueType::Date,
+            Self::Timestamp => ValueType::Timestamp,
         }
     }
 }

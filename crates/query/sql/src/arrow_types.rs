@@ -6,7 +6,8 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
-use tagma_core::schema::{ColumnType, HIDDEN_COLUMNS, TableSchema, TagKind};
+pub use tagma_cells::column_data_type;
+use tagma_core::schema::{HIDDEN_COLUMNS, TableSchema, TagKind};
 
 /// The OneID of the row, Int64.
 pub(crate) const ONEID: &str = HIDDEN_COLUMNS[0];
@@ -21,21 +22,6 @@ pub(crate) const IDS: &str = HIDDEN_COLUMNS[4];
 
 /// The label of stored timestamps.
 pub(crate) const UTC: &str = "UTC";
-
-/// The Arrow type of a stored column.
-pub fn column_data_type(column_type: ColumnType) -> DataType {
-    match column_type {
-        ColumnType::Bool => DataType::Boolean,
-        ColumnType::Int => DataType::Int64,
-        ColumnType::Float => DataType::Float64,
-        ColumnType::Decimal { precision, scale } => {
-            DataType::Decimal128(precision, scale.cast_signed())
-        }
-        ColumnType::Text => DataType::Utf8,
-        ColumnType::Date => DataType::Date32,
-        ColumnType::Timestamp => timestamp_type(UTC),
-    }
-}
 
 /// The Arrow type of a tag's values in the table `people`, timestamps labelled `zone`.
 pub(crate) fn tag_data_type(kind: TagKind, zone: &str) -> DataType {

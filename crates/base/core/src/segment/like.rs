@@ -38,18 +38,6 @@ impl LikePattern {
         Self { parts }
     }
 
-    /// The only string that the pattern matches, if it has no wildcard.
-    pub fn literal(&self) -> Option<String> {
-        let [only] = self.parts.as_slice() else {
-            return None;
-        };
-        let exact = |symbol: &Symbol| match symbol {
-            Symbol::Exact(letter) => Some(*letter),
-            Symbol::Any => None,
-        };
-        only.iter().map(exact).collect()
-    }
-
     /// Whether the whole text matches. Takes at most text length × pattern length steps.
     pub fn matches(&self, text: &str) -> bool {
         let (Some(first), Some(last)) = (self.parts.first(), self.parts.last()) else {
@@ -161,14 +149,6 @@ mod tests {
         let pattern = format!("{}b", "%a".repeat(2_000));
         assert!(!like(&text, &pattern));
         assert!(like(&text, &"%a".repeat(2_000)));
-    }
-
-    #[test]
-    fn patterns_without_wildcards_are_texts() {
-        assert_eq!(LikePattern::new("a\\%").literal().as_deref(), Some("a%"));
-        assert_eq!(LikePattern::new("a%").literal(), None);
-        assert_eq!(LikePattern::new("a_").literal(), None);
-        assert_eq!(LikePattern::new("").literal().as_deref(), Some(""));
     }
 
     /// Compares with the textbook recursive matcher, on every short text and pattern.

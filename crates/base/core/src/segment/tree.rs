@@ -266,6 +266,18 @@ pub enum CompareOp {
 }
 
 impl CompareOp {
+    /// The operator as SQL and the segment language write it.
+    pub(crate) fn sign(self) -> &'static str {
+        match self {
+            Self::Eq => "=",
+            Self::NotEq => "<>",
+            Self::Lt => "<",
+            Self::LtEq => "<=",
+            Self::Gt => ">",
+            Self::GtEq => ">=",
+        }
+    }
+
     /// Whether the comparison is true when the left side has this ordering to the right.
     pub fn holds(self, order: Ordering) -> bool {
         match self {

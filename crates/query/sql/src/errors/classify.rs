@@ -2,6 +2,7 @@
 
 use datafusion::common::DataFusionError;
 use tagma_core::ErrorKind;
+use tagma_core::error::find_cause;
 
 use super::gather::GatherError;
 use super::people::PeopleError;
@@ -16,13 +17,13 @@ pub(crate) fn kind_of(error: &DataFusionError) -> ErrorKind {
     if let Some(found) = run::find(error) {
         return found.kind();
     }
-    if let Some(found) = find::<PeopleError>(error) {
+    if let Some(found) = find_cause::<PeopleError>(error) {
         return found.kind();
     }
-    if let Some(found) = find::<GatherError>(error) {
+    if let Some(found) = find_cause::<GatherError>(error) {
         return found.kind;
     }
-    if find::<Stopped>(error).is_some() {
+    if find_cause::<Stopped>(error).is_some() {
         return ErrorKind::Timeout;
     }
     match error.find_root() {
@@ -39,23 +40,10 @@ pub(crate) fn kind_of(error: &DataFusionError) -> ErrorKind {
 /// The innermost cause of an exhaustion. Each wrapper repeats its text, and a worker's message
 /// starts with the advice that the caller adds too.
 pub(crate) fn exhaustion_cause(error: &DataFusionError) -> DataFusionError {
-    let text = match find::<GatherError>(error) {
+    let text = match find_cause::<GatherError>(error) {
         Some(remote) => remote.message.clone(),
         None => error.find_root().strip_backtrace(),
     };
     let cause = text.rsplit("Resources exhausted: ").next();
     DataFusionError::ResourcesExhausted(cause.unwrap_or_default().to_owned())
-}
-
-fn find<'a, E: std::error::Error + 'static>(
-    error: &'a (dyn std::error::Error + 'static),
-) -> Option<&'a E> {
-    let mut next = Some(error);
-    while let Some(error) = next {
-        if let Some(found) = error.downcast_ref() {
-            return Some(found);
-        }
-        next = error.source();
-    }
-    None
 }

@@ -87,12 +87,5 @@ impl Error {
 /// DataFusion and Parquet wrap errors of [`super::BlockReader`]; this finds them again,
 /// so that damage is reported as damage.
 pub fn find<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a Error> {
-    let mut next = Some(error);
-    while let Some(error) = next {
-        if let Some(found) = error.downcast_ref::<Error>() {
-            return Some(found);
-        }
-        next = error.source();
-    }
-    None
+    tagma_core::error::find_cause(error)
 }

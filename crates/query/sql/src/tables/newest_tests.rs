@@ -22,6 +22,7 @@ use super::context::scan_context;
 use super::departed::{Departed, Left};
 use super::newest::{VersionedKey, newest_of_key};
 use super::shard_table::ShardTable;
+use super::tests::dealt;
 use crate::run::sorted;
 use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, person, row, table};
 
@@ -72,19 +73,6 @@ fn sums<'a>(rows: impl Iterator<Item = (&'a Key, &'a i64)>) -> Vec<(Ordinal, i64
         *sums.entry(*ordinal).or_default() += qty;
     }
     sums.into_iter().collect()
-}
-
-/// The rows dealt out to hot rows and three runs.
-fn dealt(random: &mut StdRng, rows: &[Row]) -> (Vec<Row>, Vec<Vec<Row>>) {
-    let (mut hot, mut runs) = (Vec::new(), vec![Vec::new(); 3]);
-    for row in rows {
-        match random.random_range(0..4) {
-            3 => hot.push(row.clone()),
-            run => runs[run].push(row.clone()),
-        }
-    }
-    runs.retain(|run| !run.is_empty());
-    (hot, runs)
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn random_rows(random: &mut StdRng, count: usize) -> Vec<Row> {
 }
 
 /// The rows dealt out to hot rows and three runs.
-fn dealt(random: &mut StdRng, rows: &[Row]) -> (Vec<Row>, Vec<Vec<Row>>) {
+pub(super) fn dealt(random: &mut StdRng, rows: &[Row]) -> (Vec<Row>, Vec<Vec<Row>>) {
     let mut hot = Vec::new();
     let mut runs = vec![Vec::new(); 3];
     for row in rows {

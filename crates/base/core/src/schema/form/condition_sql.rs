@@ -3,9 +3,7 @@
 //! The SQL is printed from the syntax tree, so no text of a document reaches it unquoted.
 
 use crate::{
-    segment::{
-        ArithmeticOp, ColumnRef, CompareOp, DatePart, DateUnit, Literal, Scalar, print_scalar,
-    },
+    segment::{ArithmeticOp, ColumnRef, DatePart, DateUnit, Literal, Scalar, print_scalar},
     sql_text::{quoted, string_literal},
 };
 
@@ -47,7 +45,7 @@ fn operation(scalar: &Scalar, columns: ColumnSql<'_>) -> Result<Option<String>, 
     Ok(Some(match scalar {
         Scalar::Compare { op, left, right } => {
             let (left, right) = (operand(left)?, operand(right)?);
-            format!("{left} {} {right}", comparison(*op))
+            format!("{left} {} {right}", op.sign())
         }
         Scalar::Arithmetic { op, left, right } => {
             let (left, right) = (operand(left)?, operand(right)?);
@@ -165,17 +163,6 @@ fn unit_name(unit: DateUnit) -> &'static str {
         DateUnit::Day => "day",
         DateUnit::Hour => "hour",
         DateUnit::Minute => "minute",
-    }
-}
-
-fn comparison(op: CompareOp) -> &'static str {
-    match op {
-        CompareOp::Eq => "=",
-        CompareOp::NotEq => "<>",
-        CompareOp::Lt => "<",
-        CompareOp::LtEq => "<=",
-        CompareOp::Gt => ">",
-        CompareOp::GtEq => ">=",
     }
 }
 

@@ -6,7 +6,6 @@ use super::{
     error::BindError,
     family::common,
     fold::{folded, literal},
-    rows::value_type,
     set::Binder,
 };
 use crate::{
@@ -250,7 +249,7 @@ impl Binder<'_> {
             let hint = format!("count occurrences with metric({}.count)", branch.event);
             return Err(Self::misfit(part, problem, &hint));
         };
-        let declared = value_type(declared.column_type);
+        let declared = declared.column_type.value_type();
         let node = self.value(scalar, None)?;
         Ok(match (node.value_type, declared) {
             (ValueType::Null, _) => literal(declared, Value::Null),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{error::BindError, fold::folded, rows::value_type, scope::Scope, set::Binder};
+use super::{error::BindError, fold::folded, scope::Scope, set::Binder};
 use crate::{
     business_event::Branch,
     id::AsOf,
@@ -50,7 +50,11 @@ pub fn bind_lines(
             return Err(Binder::misfit(&call, problem, ""));
         };
         let node = binder.value(scalar, None)?;
-        values.push(converted(node, value_type(column.column_type), &table_zone));
+        values.push(converted(
+            node,
+            column.column_type.value_type(),
+            &table_zone,
+        ));
     }
     let (_, mut rows) = binder.into_inputs();
     rows.queries.push(query);

@@ -13,8 +13,8 @@ use super::{
 };
 use crate::{
     business_event::Branch,
-    number::{FLOAT_SCALE, avg_scale},
-    schema::{Column, ColumnType, Name, TableSchema},
+    number::avg_scale,
+    schema::{Column, Name, TableSchema},
     segment::{
         nearest,
         plan::{Node, NodeKind},
@@ -330,7 +330,10 @@ impl Binder<'_> {
             let left = stored(people, of_people).ok_or_else(|| unknown(of_people, &[people]))?;
             let right = stored(&table, of_reference);
             let right = right.ok_or_else(|| unknown(of_reference, &[&table]))?;
-            let (left, right) = (value_type(left.column_type), value_type(right.column_type));
+            let (left, right) = (
+                left.column_type.value_type(),
+                right.column_type.value_type(),
+            );
             if left != right {
                 let problem =
                     format!("`{of_people}` has type {left} but `{of_reference}` has type {right}");
@@ -387,7 +390,7 @@ impl Binder<'_> {
         };
         let is_alias = known.name != column.name;
         let zone = table.timezone.clone().unwrap_or_default();
-        let value_type = value_type(read.column_type);
+        let value_type = read.column_type.value_type();
         let place = place_of(source, read);
         let node = Node {
             value_type,
@@ -483,17 +486,5 @@ fn unknown(name: &Name, tables: &[&TableSchema]) -> BindError {
         tables: tables.join(" and "),
         nearest,
         is_tag: false,
-    }
-}
-
-pub(super) fn value_type(column_type: ColumnType) -> ValueType {
-    match column_type {
-        ColumnType::Bool => ValueType::Bool,
-        ColumnType::Int => ValueType::Int,
-        ColumnType::Float => ValueType::Decimal(FLOAT_SCALE),
-        ColumnType::Decimal { scale, .. } => ValueType::Decimal(scale),
-        ColumnType::Text => ValueType::Text,
-        ColumnType::Date => ValueType::Date,
-        ColumnType::Timestamp => ValueType::Timestamp,
     }
 }

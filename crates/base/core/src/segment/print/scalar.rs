@@ -12,7 +12,7 @@ use super::{
 use crate::schema::Name;
 use crate::segment::{
     lower::unit_name,
-    tree::{ArithmeticOp, CompareOp, Scalar},
+    tree::{ArithmeticOp, Scalar},
     version::VersionChoice,
 };
 
@@ -51,7 +51,7 @@ fn write_bare(out: &mut String, scalar: &Scalar) -> fmt::Result {
         Scalar::Today => out.write_str("today()"),
         Scalar::Compare { op, left, right } => {
             write_scalar(out, left, Level::Sum)?;
-            write!(out, " {} ", compare_sign(*op))?;
+            write!(out, " {} ", op.sign())?;
             write_scalar(out, right, Level::Sum)
         }
         Scalar::In {
@@ -247,17 +247,6 @@ fn write_case(out: &mut String, scalar: &Scalar) -> fmt::Result {
         write_scalar(out, value, Level::Or)?;
     }
     out.write_str(" END")
-}
-
-fn compare_sign(op: CompareOp) -> &'static str {
-    match op {
-        CompareOp::Eq => "=",
-        CompareOp::NotEq => "<>",
-        CompareOp::Lt => "<",
-        CompareOp::LtEq => "<=",
-        CompareOp::Gt => ">",
-        CompareOp::GtEq => ">=",
-    }
 }
 
 fn not(negated: bool) -> &'static str {

@@ -2,8 +2,6 @@
 
 use tagma_blocks::Expr;
 use tagma_core::insight::{EventFigure, EventSpec, EventSplit};
-use tagma_core::number::FLOAT_SCALE;
-use tagma_core::schema::ColumnType;
 use tagma_core::segment::{Node, NodeKind, RowQuery, RowSource};
 use tagma_core::{Value, ValueType};
 
@@ -67,7 +65,7 @@ impl<'p> Branch<'p> {
         let (source, query) = parts_of(spec)?;
         let selection = exprs.selection(tests, &query.checks)?;
         let column = |place: usize| Node {
-            value_type: type_of(source.columns[place].column_type),
+            value_type: source.columns[place].column_type.value_type(),
             kind: NodeKind::Column(place),
         };
         let mut value = |node: &Node| -> Result<RowValue, Error> {
@@ -153,17 +151,5 @@ fn key_places<'q>(source: &RowSource, query: &'q RowQuery, purpose: Purpose) -> 
         &[]
     } else {
         &key.columns
-    }
-}
-
-fn type_of(column_type: ColumnType) -> ValueType {
-    match column_type {
-        ColumnType::Bool => ValueType::Bool,
-        ColumnType::Int => ValueType::Int,
-        ColumnType::Float => ValueType::Decimal(FLOAT_SCALE),
-        ColumnType::Decimal { scale, .. } => ValueType::Decimal(scale),
-        ColumnType::Text => ValueType::Text,
-        ColumnType::Date => ValueType::Date,
-        ColumnType::Timestamp => ValueType::Timestamp,
     }
 }
