@@ -14,7 +14,8 @@ use futures::StreamExt;
 use parking_lot::Mutex;
 use tagma_core::catalog::{CreatedPeople, ManifestRef, codec};
 use tagma_core::job::{PackSection, TagInputs, TagManifest, TagManifestEntry};
-use tagma_core::journal::{IDENTITIES, SectionParts, encode_section};
+use tagma_core::journal::{ErasedData, IDENTITIES, SectionParts, encode_section};
+use tagma_core::row_changes::RowSet;
 use tagma_core::schema::{Column, ColumnType, Name, TableKind, TableSchema, TagKind};
 use tagma_core::{ErrorKind, LogIndex, NodeId, OneId, ShardEpoch, ShardId};
 use tagma_store::{Nonce, ObjectKind, Store, encode_single};
@@ -160,16 +161,47 @@ pub(crate) fn entry(
         let first_row = identities.len() as i64;
         tables.push((name("orders"), order_stream(shard, first_row, orders)));
     }
-    let section = Bytes::from(encode_section(&SectionParts {
+    let parts = SectionParts {
         created,
         tables,
         ..SectionParts::default()
-    }));
+    };
+    tail_entry(index, &parts)
+}
+
+/// The journal entry with these parts.
+pub(crate) fn tail_entry(index: u64, parts: &SectionParts) -> TailEntry {
+    let section = Bytes::from(encode_section(parts));
     TailEntry {
         index: LogIndex(index),
         crc32c: crc32c::crc32c(&section),
         section,
     }
+}
+
+/// A journal entry that only adds an Arrow IPC stream of rows to a table.
+pub(crate) fn rows_entry(index: u64, table: &str, rows: Vec<u8>) -> TailEntry {
+    let parts = SectionParts {
+        tables: vec![(name(table), rows)],
+        ..SectionParts::default()
+    };
+    tail_entry(index, &parts)
+}
+
+/// A journal entry that erases people, and rows by their `_seq`.
+pub(crate) fn erasure(index: u64, ordinals: &[u32], rows: &[i64]) -> TailEntry {
+    let people = ordinals
+        .iter()
+        .map(|one| OneId::new(shard_id(1), *one).get());
+    let erased = ErasedData {
+        people: RowSet::of(&Vec::from_iter(people)),
+        rows: RowSet::of(rows),
+    };
+    let parts = SectionParts {
+        erased: Some(erased),
+        ..SectionParts::default()
+    };
+    tail_entry(index, &parts)
 }
 
 /// The state of the in-memory coordinator.

@@ -7,15 +7,17 @@ use std::time::{Duration, Instant};
 
 use arrow::array::{AsArray, RecordBatch};
 use arrow::datatypes::Int64Type;
-use tagma_core::journal::{PeopleMoves, SectionParts, encode_section};
+use tagma_core::journal::{PeopleMoves, SectionParts};
 use tagma_core::{ErrorKind, LogIndex, ShardEpoch};
 use tagma_sql::run::{BlockReader, RunOptions, merge_runs};
 use tagma_store::Store;
 
 use super::*;
 use crate::agent::{CoordinatorClient, TailEntry};
+use crate::exec::Snapshot;
 use crate::testing::{
-    CLUSTER, FakeCoordinator, Order, dead_letter_stream, entry, name, orders, shard_id,
+    CLUSTER, FakeCoordinator, Order, dead_letter_stream, entry, erasure, name, orders, rows_entry,
+    shard_id, tail_entry,
 };
 
 mod dead_letters;
@@ -150,6 +152,14 @@ impl World {
     }
 }
 
+fn snapshot(shard: &Shard, index: u64) -> Snapshot {
+    Snapshot {
+        shard: shard.id(),
+        state: shard.state(),
+        index: LogIndex(index),
+    }
+}
+
 fn order(ordinal: u32, at: i64, amount: i64) -> Order {
     (
         ordinal,
@@ -179,6 +189,15 @@ fn history(home: &FakeCoordinator) {
     }
 }
 
+/// A world with [`history`], and the owner that has applied it.
+async fn after_history() -> (World, Maintenance) {
+    let world = World::new();
+    history(&world.home);
+    let upkeep = world.open(1).await;
+    world.catch_up(&upkeep.shard, 65).await;
+    (world, upkeep)
+}
+
 const INDEXES: [u64; 7] = [0, 9, 10, 14, 27, 40, 65];
 
 async fn answers(world: &World, shard: &Shard) -> Vec<(u64, Vec<(i64, i64)>)> {
@@ -191,10 +210,7 @@ async fn answers(world: &World, shard: &Shard) -> Vec<(u64, Vec<(i64, i64)>)> {
 
 #[tokio::test]
 async fn entries_are_readable_at_every_index() {
-    let world = World::new();
-    history(&world.home);
-    let upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, upkeep) = after_history().await;
     assert_eq!(world.answer(&upkeep.shard, 9).await, (0, vec![]));
     assert_eq!(world.answer(&upkeep.shard, 10).await.0, 2);
     let (people, rows) = world.answer(&upkeep.shard, 27).await;
@@ -206,10 +222,7 @@ async fn entries_are_readable_at_every_index() {
 
 #[tokio::test]
 async fn flush_merge_and_restart_change_no_answer() {
-    let world = World::new();
-    history(&world.home);
-    let mut upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, mut upkeep) = after_history().await;
     let expected = answers(&world, &upkeep.shard).await;
     flush(&mut upkeep).await.expect("flushes");
     let state = upkeep.shard.state();
@@ -349,10 +362,7 @@ async fn what_was_replaced_and_what_an_earlier_epoch_has_left_go_after_the_read_
 
 #[tokio::test]
 async fn rows_that_come_during_a_flush_stay_in_memory() {
-    let world = World::new();
-    history(&world.home);
-    let upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, upkeep) = after_history().await;
     let before = upkeep.shard.state();
     let late = entry(shard_id(1), 90, (24, 1), &[order(24, 1, 99)], &[]);
     world.home.append(shard_id(1), late);
@@ -391,15 +401,7 @@ async fn dead_letters_are_flushed_like_other_rows() {
     let world = World::new();
     let mut upkeep = world.open(1).await;
     for index in [7_u64, 100] {
-        let section = bytes::Bytes::from(encode_section(&SectionParts {
-            tables: vec![(name("dead_letters"), dead_letter_stream(0, &[index, 2]))],
-            ..SectionParts::default()
-        }));
-        let entry = TailEntry {
-            index: LogIndex(index),
-            crc32c: crc32c::crc32c(&section),
-            section,
-        };
+        let entry = rows_entry(index, "dead_letters", dead_letter_stream(0, &[index, 2]));
         world.home.append(shard_id(1), entry);
         world.catch_up(&upkeep.shard, index).await;
         flush(&mut upkeep).await.expect("flushes");
@@ -413,10 +415,7 @@ async fn dead_letters_are_flushed_like_other_rows() {
 async fn a_commit_whose_answer_is_lost_is_found_to_stand() {
     for kind in [ErrorKind::Timeout, ErrorKind::Unavailable] {
         for taken in [true, false] {
-            let world = World::new();
-            history(&world.home);
-            let mut upkeep = world.open(1).await;
-            world.catch_up(&upkeep.shard, 65).await;
+            let (world, mut upkeep) = after_history().await;
             let expected = answers(&world, &upkeep.shard).await;
             upkeep.owned.borrow_and_update();
             world.home.lie(taken, kind);
@@ -456,10 +455,7 @@ async fn an_answer_from_before_the_base_loses_no_shard() {
 
 #[tokio::test]
 async fn an_owner_of_an_old_epoch_commits_nothing() {
-    let world = World::new();
-    history(&world.home);
-    let mut upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, mut upkeep) = after_history().await;
     upkeep.owned.borrow_and_update();
     world.home.give(shard_id(1), 2);
     let error = flush(&mut upkeep).await.expect_err("fenced");
@@ -508,10 +504,7 @@ async fn an_entry_that_leaves_people_out_stops_the_shard() {
 
 #[tokio::test]
 async fn damaged_and_missing_objects_are_named_when_a_shard_is_opened() {
-    let world = World::new();
-    history(&world.home);
-    let mut upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, mut upkeep) = after_history().await;
     flush(&mut upkeep).await.expect("flushes");
     let run = upkeep.shard.state().tables["orders"].runs[0].key.clone();
     world.store.delete(&run).await.expect("deleted");

@@ -1,8 +1,6 @@
 //! Tests reads over enough people for several chunks, pages and batches, against the loaded rows.
 
 use tagma_core::insight::{GroupTally, Grouping, TallySpec};
-use tagma_core::journal::{ErasedData, SectionParts, encode_section};
-use tagma_core::row_changes::RowSet;
 use tagma_core::segment::{Amount, Order as RankOrder, Ranking, Selection};
 
 use super::*;
@@ -255,18 +253,7 @@ async fn an_erasure_reaches_older_indexes_baselines_and_a_stream_under_way() {
     early.address.deadline = Instant::now();
     let behind = service.count(early).await;
     assert!(matches!(behind, Err(Error::NotYet { .. })), "{behind:?}");
-    let section = Bytes::from(encode_section(&SectionParts {
-        erased: Some(ErasedData {
-            people: RowSet::of(&erased.map(|one| id(one).get())),
-            rows: RowSet::default(),
-        }),
-        ..SectionParts::default()
-    }));
-    let entry = crate::agent::TailEntry {
-        index: ERASURE,
-        crc32c: crc32c::crc32c(&section),
-        section,
-    };
+    let entry = crate::testing::erasure(ERASURE.0, &erased, &[]);
     world.home.append(shard_id(1), entry);
     let tallied = service.tally(everybody(ERASURE), &spec).await;
     let left = || (0..PEOPLE).filter(|one| !erased.contains(one));

@@ -5,7 +5,7 @@ use std::io::Cursor;
 use arrow::ipc::reader::StreamReader;
 
 use super::*;
-use crate::exec::{Letters, Snapshot, dead_letters};
+use crate::exec::{Letters, dead_letters};
 
 /// The number of dead letters per entry, which is more than one row group of a run.
 const EACH: u64 = 20_000;
@@ -13,24 +13,12 @@ const INDEXES: [u64; 4] = [10, 20, 40, 60];
 
 fn letters_of(index: u64) -> TailEntry {
     let numbers: Vec<u64> = (0..EACH).map(|row| index * EACH + row).collect();
-    let section = bytes::Bytes::from(encode_section(&SectionParts {
-        tables: vec![(name("dead_letters"), dead_letter_stream(0, &numbers))],
-        ..SectionParts::default()
-    }));
-    TailEntry {
-        index: LogIndex(index),
-        crc32c: crc32c::crc32c(&section),
-        section,
-    }
+    rows_entry(index, "dead_letters", dead_letter_stream(0, &numbers))
 }
 
 /// Reads one page: its source row numbers, its last `_seq`, and whether there are more.
 async fn page(world: &World, shard: &Shard, index: u64, wanted: &Letters) -> (Vec<u64>, i64, bool) {
-    let snapshot = Snapshot {
-        shard: shard.id(),
-        state: shard.state(),
-        index: LogIndex(index),
-    };
+    let snapshot = snapshot(shard, index);
     let found = dead_letters(&snapshot, &world.blocks(), wanted).await;
     let found = found.expect("readable");
     let (mut numbers, mut last) = (Vec::new(), wanted.after);

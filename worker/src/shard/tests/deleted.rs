@@ -2,7 +2,6 @@
 
 use tagma_core::journal::DeletionStep;
 
-use super::undone::tail_entry;
 use super::*;
 
 #[tokio::test]

@@ -5,18 +5,14 @@ use rand::{RngExt, SeedableRng};
 use tagma_core::AsOf;
 use tagma_core::business_event::{Definitions, EventRead, Lines, expand};
 use tagma_core::document::{Document, parse_documents_with};
-use tagma_core::journal::{DEAD_LETTERS, Departure, ErasedData};
-use tagma_core::row_changes::RowSet;
+use tagma_core::journal::DEAD_LETTERS;
 use tagma_core::segment::{LinePlan, bind_lines};
 
 use super::keyed::Sql;
-use super::moved_rows::{holders, moved_to, person};
-use super::undone::{retraction, seq, tail_entry};
+use super::moved_rows::{holders, person};
+use super::undone::{retraction, seq};
 use super::*;
-use crate::exec::{
-    Collect, Leaver, Letters, Recent, Snapshot, collect_rows, dead_letters, person_lines,
-    recent_rows,
-};
+use crate::exec::{Letters, Recent, dead_letters, person_lines, recent_rows};
 
 /// The distance between entries, which leaves indexes for the commits of manifests.
 const STEP: u64 = 50;
@@ -49,26 +45,6 @@ struct History {
     aliases: BTreeMap<u32, u32>,
     erased: BTreeSet<u32>,
     index: u64,
-}
-
-fn erasure(index: u64, people: &[u32], rows: &[i64]) -> TailEntry {
-    let people = Vec::from_iter(people.iter().map(|ordinal| person(*ordinal).get()));
-    let parts = SectionParts {
-        erased: Some(ErasedData {
-            people: RowSet::of(&people),
-            rows: RowSet::of(rows),
-        }),
-        ..SectionParts::default()
-    };
-    tail_entry(index, &parts)
-}
-
-fn snapshot(shard: &Shard, index: u64) -> Snapshot {
-    Snapshot {
-        shard: shard.id(),
-        state: shard.state(),
-        index: LogIndex(index),
-    }
 }
 
 /// Reads the amount of each order, as a line of a business event.
@@ -188,25 +164,11 @@ impl History {
         for row in self.now.rows.iter_mut().filter(|row| row.origin == other) {
             row.holder = to;
         }
-        let origins = holder.map(|_| vec![person(other)]);
-        let collect = Collect {
-            leavers: vec![Leaver {
-                person: person(from),
-                origins: origins.clone().unwrap_or_default(),
-            }],
-            ..Collect::default()
-        };
-        let (at, blocks) = (snapshot(&self.owner.shard, self.index), self.world.blocks());
-        let moving = collect_rows(&at, &blocks, &collect).await;
-        let people = PeopleMoves {
-            left: vec![Departure {
-                origins,
-                ..Departure::of_all(from)
-            }],
-            revived: Vec::from_iter(holder.map(|_| other)),
-            ..PeopleMoves::default()
-        };
-        let entry = moved_to(self.index + STEP, &moving.expect("collected"), to, people);
+        let (shard, next) = (&self.owner.shard, self.index + STEP);
+        let entry = self
+            .world
+            .merge_or_unmerge(shard, self.index, next, from, to, holder.is_some())
+            .await;
         self.append(entry).await;
     }
 
@@ -393,15 +355,12 @@ async fn a_purge_rewrites_only_affected_runs_and_waits_for_readers_and_backups()
 #[tokio::test]
 async fn erased_and_replayed_dead_letters_leave_the_runs() {
     let mut history = History::new().await;
-    let letters = SectionParts {
-        tables: vec![(name(DEAD_LETTERS), dead_letter_stream(0, &[1, 2, 3, 4]))],
-        ..SectionParts::default()
-    };
+    let letters = rows_entry(100, DEAD_LETTERS, dead_letter_stream(0, &[1, 2, 3, 4]));
     let replayed = |row| SectionParts {
         reread: vec![(seq(100, row), seq(100, row + 1))],
         ..SectionParts::default()
     };
-    history.append(tail_entry(100, &letters)).await;
+    history.append(letters).await;
     history.append(tail_entry(150, &replayed(0))).await;
     history.append(erasure(200, &[], &[seq(100, 1)])).await;
     history.append(tail_entry(250, &replayed(2))).await;

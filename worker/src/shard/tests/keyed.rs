@@ -17,7 +17,7 @@ use tagma_sql::{ShardAt, SqlRuntime, SqlRuntimeOptions, TagPart, TagSpec, run_ta
 
 use super::moved_rows::{LANDING, LOSERS, SURVIVOR, collected, landing};
 use super::*;
-use crate::exec::{Snapshot, SqlThreads, tables};
+use crate::exec::{SqlThreads, tables};
 use crate::testing::{ids, stream, wide_orders};
 
 const WHATS: [&str; 3] = ["pay", "refund", "gift"];
@@ -65,11 +65,7 @@ impl Sql {
         index: u64,
         sql: &str,
     ) -> Vec<(u32, i128)> {
-        let snapshot = Snapshot {
-            shard: shard.id(),
-            state: shard.state(),
-            index: LogIndex(index),
-        };
+        let snapshot = snapshot(shard, index);
         let job = TagJobSpec {
             tables: vec![table.clone()],
             zone: "UTC".to_owned(),
@@ -268,16 +264,12 @@ async fn rows_of_nobody_are_read_by_all_and_move_with_nobody() {
 }
 
 fn raw_entry(index: u64, created: Option<CreatedPeople>, rows: Vec<u8>) -> TailEntry {
-    let section = bytes::Bytes::from(encode_section(&SectionParts {
+    let parts = SectionParts {
         created,
         tables: vec![(name("orders"), rows)],
         ..SectionParts::default()
-    }));
-    TailEntry {
-        index: LogIndex(index),
-        crc32c: crc32c::crc32c(&section),
-        section,
-    }
+    };
+    tail_entry(index, &parts)
 }
 
 /// An entry with rows of the wider table, given as (ordinal, amount in hundredths, city).

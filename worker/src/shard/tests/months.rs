@@ -1,17 +1,16 @@
 //! A table with table-wide keys is stored by month, and no result depends on that.
 
 use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
-use tagma_core::journal::{Departure, ErasedData};
+use tagma_core::journal::Departure;
 use tagma_core::row_changes::{RowChange, RowSet};
 use tagma_core::schema::{KeyScope, TableKind, TableSchema};
 use tagma_core::time::{MICROS_PER_DAY, Zone};
 use tagma_sql::run::RunMeta;
 
 use super::keyed::Sql;
-use super::moved_rows::{collected, moved_to, person};
-use super::undone::{retraction, seq, tail_entry};
+use super::moved_rows::{collected, moved_to};
+use super::undone::{retraction, seq};
 use super::*;
-use crate::exec::Snapshot;
 use crate::testing::{ids, order_stream, stream};
 
 /// The distance between entries, which leaves indexes for the commits of manifests.
@@ -343,15 +342,7 @@ async fn orders_of_all_months_follow_a_merge_and_vanish_with_an_erasure() {
         assert_eq!(shop.sum(ALL, index).await, 0xff_ffff, "index {index}");
     }
 
-    let erased = ErasedData {
-        people: RowSet::of(&[person(0).get()]),
-        rows: RowSet::default(),
-    };
-    let parts = SectionParts {
-        erased: Some(erased),
-        ..SectionParts::default()
-    };
-    shop.append(tail_entry(merged + STEP, &parts)).await;
+    shop.append(erasure(merged + STEP, &[0], &[])).await;
     shop.restart(SMALL).await;
     shop.maintain().await;
     assert!(shop.current_runs().is_empty());
@@ -383,11 +374,7 @@ async fn counting_superseded_rows_reads_only_runs_that_may_have_outranked_ones()
     for key in [shop.keys_of(1), shop.keys_of(2)].concat() {
         shop.world.store.delete(&key).await.expect("deleted");
     }
-    let snapshot = Snapshot {
-        shard: shard_id(1),
-        state: shop.upkeep.shard.state(),
-        index: LogIndex(index),
-    };
+    let snapshot = snapshot(&shop.upkeep.shard, index);
     let at = snapshot.table(Arc::new(table(KeyScope::Table)), Zone::UTC);
     let at = at.expect("a table");
     let blocks = shop.world.blocks();

@@ -11,7 +11,7 @@ use tagma_core::journal::Departure;
 
 use super::undone::{retraction, seq};
 use super::*;
-use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
+use crate::exec::{Collect, Leaver, Moving, collect_rows};
 
 /// Index of the entry that moves the rows.
 pub(super) const LANDING: u64 = 70;
@@ -23,8 +23,54 @@ pub(super) fn person(ordinal: u32) -> OneId {
     OneId::new(shard_id(1), ordinal)
 }
 
+/// Asks for the rows of `people` that came under one of `origins`; for all, if that is empty.
+pub(super) fn rows_of(people: &[u32], origins: &[u32]) -> Collect {
+    let leavers = people.iter().map(|ordinal| Leaver {
+        person: person(*ordinal),
+        origins: origins.iter().copied().map(person).collect(),
+    });
+    Collect {
+        leavers: leavers.collect(),
+        ..Collect::default()
+    }
+}
+
+impl World {
+    pub(super) async fn collect(&self, shard: &Shard, index: u64, wanted: &Collect) -> Moving {
+        let moving = collect_rows(&snapshot(shard, index), &self.blocks(), wanted).await;
+        moving.expect("collected")
+    }
+
+    /// The entry at `index` that merges `from` into `to`, or gives `to` its rows back. The rows are
+    /// those at `read_at`.
+    pub(super) async fn merge_or_unmerge(
+        &self,
+        shard: &Shard,
+        read_at: u64,
+        index: u64,
+        from: u32,
+        to: u32,
+        is_unmerge: bool,
+    ) -> TailEntry {
+        let revived = Vec::from_iter(is_unmerge.then_some(to));
+        let moving = self
+            .collect(shard, read_at, &rows_of(&[from], &revived))
+            .await;
+        let departure = Departure {
+            origins: is_unmerge.then(|| vec![person(to)]),
+            ..Departure::of_all(from)
+        };
+        let people = PeopleMoves {
+            left: vec![departure],
+            revived,
+            ..PeopleMoves::default()
+        };
+        moved_to(index, &moving, to, people)
+    }
+}
+
 pub(super) async fn collected(world: &World, shard: &Shard, index: u64, people: &[u32]) -> Moving {
-    collected_within(world, shard, index, people, 0).await
+    world.collect(shard, index, &rows_of(people, &[])).await
 }
 
 async fn collected_within(
@@ -34,25 +80,11 @@ async fn collected_within(
     people: &[u32],
     bytes_max: usize,
 ) -> Moving {
-    let snapshot = Snapshot {
-        shard: shard.id(),
-        state: shard.state(),
-        index: LogIndex(index),
-    };
-    let leavers = people.iter().map(|ordinal| Leaver {
-        person: person(*ordinal),
-        origins: Vec::new(),
-    });
-    let collect = Collect {
-        leavers: leavers.collect(),
-        tables: Vec::new(),
+    let wanted = Collect {
         bytes_max,
-        hidden_only: false,
-        distinct_only: false,
-        known_at: None,
+        ..rows_of(people, &[])
     };
-    let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
-    moving.expect("collected")
+    world.collect(shard, index, &wanted).await
 }
 
 /// The number of rows of each person at an index, and the sum of all amounts.
@@ -107,16 +139,12 @@ pub(super) fn moved_to(index: u64, moving: &Moving, to: u32, people: PeopleMoves
         let bytes = writer.expect("rows").into_inner().expect("finished");
         (table.clone(), bytes)
     });
-    let section = bytes::Bytes::from(encode_section(&SectionParts {
+    let parts = SectionParts {
         people,
         moved: moved.collect(),
         ..SectionParts::default()
-    }));
-    TailEntry {
-        index: LogIndex(index),
-        crc32c: crc32c::crc32c(&section),
-        section,
-    }
+    };
+    tail_entry(index, &parts)
 }
 
 async fn check(world: &World, shard: &Shard) {
@@ -145,10 +173,7 @@ async fn check(world: &World, shard: &Shard) {
 #[tokio::test]
 async fn landed_rows_are_seen_once_at_every_index_however_they_are_stored() {
     for flushed_before in [false, true] {
-        let world = World::new();
-        history(&world.home);
-        let mut upkeep = world.open(1).await;
-        world.catch_up(&upkeep.shard, 65).await;
+        let (world, mut upkeep) = after_history().await;
         if flushed_before {
             flush(&mut upkeep).await.expect("flushes");
         }
@@ -175,22 +200,11 @@ async fn amounts_since(
     known_at: u64,
     index: u64,
 ) -> (Vec<i64>, bool) {
-    let snapshot = Snapshot {
-        shard: shard.id(),
-        state: shard.state(),
-        index: LogIndex(index),
-    };
-    let leavers = people.iter().map(|ordinal| Leaver {
-        person: person(*ordinal),
-        origins: Vec::new(),
-    });
-    let collect = Collect {
-        leavers: leavers.collect(),
+    let wanted = Collect {
         known_at: Some(LogIndex(known_at)),
-        ..Collect::default()
+        ..rows_of(people, &[])
     };
-    let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
-    let moving = moving.expect("collected");
+    let moving = world.collect(shard, index, &wanted).await;
     assert_eq!(moving.people, people.len());
     let mut amounts = Vec::new();
     for (_, stream) in &moving.tables {
@@ -206,10 +220,7 @@ async fn amounts_since(
 #[tokio::test]
 async fn only_added_rows_are_collected_unless_some_were_removed() {
     const UNDO: u64 = LANDING + 1;
-    let world = World::new();
-    history(&world.home);
-    let mut upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, mut upkeep) = after_history().await;
     let moving = collected(&world, &upkeep.shard, 65, &LOSERS).await;
     let left = LOSERS.map(Departure::of_all).to_vec();
     let undo = retraction(UNDO, vec![(seq(10, 0), seq(10, 1))]);
@@ -246,10 +257,7 @@ async fn a_person_with_more_rows_than_fit_moves_in_portions() {
     const LOSER: u32 = 4;
     /// The index at which the remaining rows move. The flush in between commits an entry too.
     const REST: u64 = LANDING + 5;
-    let world = World::new();
-    history(&world.home);
-    let mut upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, mut upkeep) = after_history().await;
     let first = collected_within(&world, &upkeep.shard, 65, &[LOSER], 1).await;
     assert_eq!(first.people, 0);
     assert!(first.below.is_some());
@@ -287,34 +295,11 @@ async fn a_person_with_more_rows_than_fit_moves_in_portions() {
 
 #[tokio::test]
 async fn as_many_people_are_collected_as_fit() {
-    let world = World::new();
-    history(&world.home);
-    let upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
-    let snapshot = Snapshot {
-        shard: shard_id(1),
-        state: upkeep.shard.state(),
-        index: LogIndex(65),
-    };
-    let everybody = (0..24).map(|ordinal| Leaver {
-        person: person(ordinal),
-        origins: Vec::new(),
-    });
-    let everybody: Vec<Leaver> = everybody.collect();
-    let of = |bytes_max| {
-        let collect = Collect {
-            leavers: everybody.clone(),
-            tables: Vec::new(),
-            bytes_max,
-            hidden_only: false,
-            distinct_only: false,
-            known_at: None,
-        };
-        let (snapshot, blocks) = (snapshot.clone(), world.blocks());
-        async move {
-            let moving = collect_rows(&snapshot, &blocks, &collect).await;
-            moving.expect("collected").people
-        }
+    let (world, upkeep) = after_history().await;
+    let everybody = Vec::from_iter(0..24);
+    let of = async |bytes_max| {
+        let moving = collected_within(&world, &upkeep.shard, 65, &everybody, bytes_max).await;
+        moving.people
     };
     assert_eq!(of(1).await, 0);
     assert_eq!(of(usize::MAX).await, 24);

@@ -10,9 +10,9 @@ use tagma_core::OneId;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::Departure;
 
-use super::moved_rows::{moved_to, person};
+use super::moved_rows::{moved_to, person, rows_of};
 use super::*;
-use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
+use crate::exec::{Collect, Moving};
 use crate::testing::order_stream;
 
 const SURVIVOR: u32 = 0;
@@ -62,25 +62,11 @@ impl Life {
     }
 
     async fn collect(&self, index: u64, people: &[u32], origins: &[u32], bytes: usize) -> Moving {
-        let snapshot = Snapshot {
-            shard: shard_id(1),
-            state: self.upkeep.shard.state(),
-            index: LogIndex(index),
-        };
-        let leavers = people.iter().map(|ordinal| Leaver {
-            person: person(*ordinal),
-            origins: origins.iter().map(|origin| person(*origin)).collect(),
-        });
-        let collect = Collect {
-            leavers: leavers.collect(),
-            tables: Vec::new(),
+        let wanted = Collect {
             bytes_max: bytes,
-            hidden_only: false,
-            distinct_only: false,
-            known_at: None,
+            ..rows_of(people, origins)
         };
-        let moving = collect_rows(&snapshot, &self.world.blocks(), &collect).await;
-        moving.expect("collected")
+        self.world.collect(&self.upkeep.shard, index, &wanted).await
     }
 
     /// Every row at an index, by `_seq`: its current OneID and its origin.
@@ -151,16 +137,7 @@ impl Life {
         let mut writer = StreamWriter::try_new(Vec::new(), &batch.schema()).expect("a writer");
         writer.write(&batch).expect("written");
         let stream = writer.into_inner().expect("finished");
-        let section = bytes::Bytes::from(encode_section(&SectionParts {
-            tables: vec![(name("orders"), stream)],
-            ..SectionParts::default()
-        }));
-        self.entry(TailEntry {
-            index: LogIndex(index),
-            crc32c: crc32c::crc32c(&section),
-            section,
-        })
-        .await;
+        self.entry(rows_entry(index, "orders", stream)).await;
     }
 
     /// Checks that at every index each row exists once, and belongs to the right living person.
@@ -208,10 +185,7 @@ fn of_loser_at(index: u64) -> usize {
 }
 
 async fn live(between: Between) -> Life {
-    let world = World::new();
-    history(&world.home);
-    let upkeep = world.open(1).await;
-    world.catch_up(&upkeep.shard, 65).await;
+    let (world, upkeep) = after_history().await;
     let mut life = Life {
         world,
         upkeep,

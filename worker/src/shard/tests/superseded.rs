@@ -4,8 +4,6 @@
 use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use tagma_core::catalog::CreatedPeople;
-use tagma_core::journal::Departure;
 use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{CLEAR_COLUMN, Column, ColumnType, TableKind, TableSchema};
 use tagma_core::time::Zone;
@@ -13,10 +11,8 @@ use tagma_sql::run::RunMeta;
 
 use super::expiry_model::{StoredRow, remainder};
 use super::keyed::Sql;
-use super::moved_rows::{moved_to, person};
-use super::undone::{retraction, seq, tail_entry};
+use super::undone::{retraction, seq};
 use super::*;
-use crate::exec::{Collect, Leaver, Snapshot, collect_rows};
 use crate::shard::{RemovalProgress, remove_expired};
 use crate::testing::{ids, stream};
 
@@ -64,16 +60,8 @@ impl Twins {
             world,
         };
         twins.restart().await;
-        let created = Some(CreatedPeople {
-            shard: shard_id(1),
-            first: 0,
-            count: people,
-        });
-        let parts = SectionParts {
-            created,
-            ..SectionParts::default()
-        };
-        twins.append(tail_entry(STEP, &parts)).await;
+        let created = entry(shard_id(1), STEP, (0, people), &[], &[]);
+        twins.append(created).await;
         twins
     }
 
@@ -108,17 +96,10 @@ impl Twins {
         splits
     }
 
-    fn snapshot(&self, index: u64) -> Snapshot {
-        Snapshot {
-            shard: shard_id(1),
-            state: self.upkeep.shard.state(),
-            index: LogIndex(index),
-        }
-    }
-
     /// The rows in the runs that a query at the newest index reads.
     fn rows_read(&self, kind: TableKind) -> u64 {
-        let snapshot = self.snapshot(self.upkeep.shard.state().applied.0);
+        let shard = &self.upkeep.shard;
+        let snapshot = snapshot(shard, shard.state().applied.0);
         let at = snapshot.table(Arc::new(table(kind)), Zone::UTC);
         at.expect("a table")
             .runs_to_read()
@@ -129,25 +110,11 @@ impl Twins {
     /// Merges `other` into person 0, or gives its rows back.
     async fn merge_or_unmerge(&mut self, other: u32, is_merged: bool) {
         let (from, to) = if is_merged { (0, other) } else { (other, 0) };
-        let origins = is_merged.then(|| vec![person(other)]);
-        let collect = Collect {
-            leavers: vec![Leaver {
-                person: person(from),
-                origins: origins.clone().unwrap_or_default(),
-            }],
-            ..Collect::default()
-        };
-        let (snapshot, blocks) = (self.snapshot(self.index), self.world.blocks());
-        let moving = collect_rows(&snapshot, &blocks, &collect).await;
-        let people = PeopleMoves {
-            left: vec![Departure {
-                origins,
-                ..Departure::of_all(from)
-            }],
-            revived: Vec::from_iter(is_merged.then_some(other)),
-            ..PeopleMoves::default()
-        };
-        let entry = moved_to(self.index + STEP, &moving.expect("collected"), to, people);
+        let (shard, next) = (&self.upkeep.shard, self.index + STEP);
+        let entry = self
+            .world
+            .merge_or_unmerge(shard, self.index, next, from, to, is_merged)
+            .await;
         self.append(entry).await;
     }
 }
@@ -229,6 +196,10 @@ fn hiding(random: &mut StdRng, index: u64, end: u64) -> TailEntry {
         replaced_before: Some(seq(replaced, 0)),
         ..RowChange::new(name("orders"))
     };
+    change_entry(index, change)
+}
+
+fn change_entry(index: u64, change: RowChange) -> TailEntry {
     let parts = SectionParts {
         row_changes: vec![change],
         ..SectionParts::default()
@@ -366,11 +337,7 @@ impl Twins {
             replaced_before: Some(seq(index, 0)),
             ..RowChange::new(name("orders"))
         };
-        let parts = SectionParts {
-            row_changes: vec![change],
-            ..SectionParts::default()
-        };
-        self.append(tail_entry(self.index + STEP, &parts)).await;
+        self.append(change_entry(self.index + STEP, change)).await;
     }
 
     async fn points_at(&self, sql: &Sql, kind: TableKind, index: u64) -> BTreeMap<u32, i64> {
@@ -503,11 +470,7 @@ fn expiry(index: u64, schema: &TableSchema, before_us: i64, before_entry: u64) -
         cutoff: Some(RowCutoff::default().moved(schema, "1s".parse().ok(), at)),
         ..RowChange::new(name("orders"))
     };
-    let parts = SectionParts {
-        row_changes: vec![change],
-        ..SectionParts::default()
-    };
-    tail_entry(index, &parts)
+    change_entry(index, change)
 }
 
 #[tokio::test]

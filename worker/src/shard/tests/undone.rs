@@ -7,24 +7,15 @@ use tagma_core::journal::{IDENTITIES, Retraction};
 use tagma_sql::columns::{Ids, numbers};
 use tagma_sql::ipc_batches;
 
-use super::moved_rows::{holders, person};
+use super::moved_rows::{holders, person, rows_of};
 use super::*;
-use crate::exec::{Collect, Leaver, Snapshot, UndoneLoad, Unsettled, collect_rows, unsettled};
+use crate::exec::{Collect, UndoneLoad, Unsettled, unsettled};
 use crate::testing::{ids, stream};
 
 const LOAD: ProducerId = ProducerId(7);
 
 pub(super) fn seq(index: u64, row: u32) -> i64 {
     RowSeq::new(LogIndex(index), row).expect("in range").0
-}
-
-pub(super) fn tail_entry(index: u64, parts: &SectionParts) -> TailEntry {
-    let section = bytes::Bytes::from(encode_section(parts));
-    TailEntry {
-        index: LogIndex(index),
-        crc32c: crc32c::crc32c(&section),
-        section,
-    }
 }
 
 pub(super) fn retraction(index: u64, rows: Vec<(i64, i64)>) -> TailEntry {
@@ -122,11 +113,7 @@ fn told(index: u64, (first, count): (u32, u32), rows: &[Named], new: &[Named]) -
 }
 
 async fn look(world: &World, shard: &Shard, after: i64) -> Unsettled {
-    let snapshot = Snapshot {
-        shard: shard.id(),
-        state: shard.state(),
-        index: LogIndex(30),
-    };
+    let snapshot = snapshot(shard, 30);
     let undone = UndoneLoad {
         load: LOAD,
         table: "orders".to_owned(),
@@ -195,24 +182,14 @@ async fn a_person_with_an_identifier_from_the_load_is_left_to_the_leader() {
 /// The person and `_ids` of the rows of `orders` that `collect_rows` returns with `distinct_only`,
 /// sorted.
 async fn distinct_orders(world: &World, shard: &Shard) -> Vec<(i64, Vec<u8>)> {
-    let snapshot = Snapshot {
-        shard: shard.id(),
-        state: shard.state(),
-        index: LogIndex(30),
-    };
-    let leavers = [0, 1, 3].map(|ordinal| Leaver {
-        person: person(ordinal),
-        origins: Vec::new(),
-    });
-    let collect = Collect {
-        leavers: leavers.to_vec(),
+    let wanted = Collect {
         hidden_only: true,
         distinct_only: true,
-        ..Collect::default()
+        ..rows_of(&[0, 1, 3], &[])
     };
-    let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
+    let moving = world.collect(shard, 30, &wanted).await;
     let (mut orders, mut identities) = (Vec::new(), 0);
-    for (table, rows) in moving.expect("collected").tables {
+    for (table, rows) in moving.tables {
         for batch in ipc_batches(rows.as_slice()).expect("a stream").1 {
             if table.as_str() == IDENTITIES {
                 identities += batch.num_rows();

@@ -5,15 +5,15 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use tagma_core::catalog::{CreatedPeople, ProducerId};
 use tagma_core::id::RowSeq;
-use tagma_core::journal::{Departure, ErasedData, Retraction};
+use tagma_core::journal::{Departure, Retraction};
 use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::time::Zone;
 
-use super::super::moved_rows::{moved_to, person};
-use super::super::undone::{seq, tail_entry};
+use super::super::moved_rows::{moved_to, person, rows_of};
+use super::super::undone::seq;
 use super::super::*;
-use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
+use crate::exec::{Collect, Moving};
 use crate::testing::{order_stream, stream};
 
 /// The distance between the log indexes of entries, which leaves indexes for the commits of
@@ -93,11 +93,7 @@ impl History {
     }
 
     pub(super) fn snapshot(&self, index: u64) -> Snapshot {
-        Snapshot {
-            shard: shard_id(1),
-            state: self.upkeep.shard.state(),
-            index: LogIndex(index),
-        }
+        snapshot(&self.upkeep.shard, index)
     }
 
     /// Appends one or two entries of a random kind.
@@ -230,19 +226,13 @@ impl History {
     }
 
     async fn collect(&self, whose: u32, origins: &[u32], bytes_max: usize) -> Moving {
-        let leaver = Leaver {
-            person: person(whose),
-            origins: origins.iter().map(|origin| person(*origin)).collect(),
-        };
-        let collect = Collect {
-            leavers: vec![leaver],
-            tables: Vec::new(),
+        let wanted = Collect {
             bytes_max,
-            ..Collect::default()
+            ..rows_of(&[whose], origins)
         };
-        let snapshot = self.snapshot(self.index);
-        let moving = collect_rows(&snapshot, &self.world.blocks(), &collect).await;
-        moving.expect("collected")
+        self.world
+            .collect(&self.upkeep.shard, self.index, &wanted)
+            .await
     }
 
     /// Merges a random person into another, moving all their rows or only the earliest.
@@ -320,15 +310,8 @@ impl History {
         };
         self.people[ordinal as usize] = false;
         self.erased.insert(ordinal);
-        let erased = ErasedData {
-            people: RowSet::of(&[person(ordinal).get()]),
-            rows: RowSet::default(),
-        };
-        let parts = SectionParts {
-            erased: Some(erased),
-            ..SectionParts::default()
-        };
-        self.append(&parts).await;
+        self.entry(erasure(self.index + APART, &[ordinal], &[]))
+            .await;
     }
 
     /// Expires the orders that are older than three days, at every index.
