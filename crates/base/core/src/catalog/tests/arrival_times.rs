@@ -5,13 +5,18 @@ use super::*;
 const SECOND: i64 = 1_000_000;
 const DAY: i64 = 86_400 * SECOND;
 
-fn apply_at(log: &mut Log, stamp: i64, command: Command) -> LogIndex {
-    log.index += 1;
-    let entry = Entry {
+/// An entry that is no client's request.
+pub(super) fn entry_at(stamp: i64, command: Command) -> Entry {
+    Entry {
         stamp,
         request: None,
         command,
-    };
+    }
+}
+
+fn apply_at(log: &mut Log, stamp: i64, command: Command) -> LogIndex {
+    log.index += 1;
+    let entry = entry_at(stamp, command);
     let outcome = log.catalog.apply(LogIndex(log.index), Term(1), &entry);
     assert!(!outcome.is_refusal(), "{outcome:?}");
     LogIndex(log.index)

@@ -30,22 +30,9 @@ fn lived_in() -> Log {
     });
     let placements = placements.to_vec();
     log.apply(Command::PlaceShards { placements });
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![tag("t"), tag("u")],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
-    let tags = [name("t"), name("u")];
-    log.apply(Command::OpenJob {
-        tags: tags.to_vec(),
-        as_of: 7,
-    });
-    let published = tags.map(|name| PublishedTag { name, rows: 1 });
-    log.apply(Command::PublishTags(PublishTags {
-        tags: published.to_vec(),
-        ..PublishTags::new(JobId(log.index), object("tag/1/manifest"))
-    }));
+    log.define_tags(vec![tag("t"), tag("u")]);
+    let job = log.open_job(&["t", "u"]);
+    log.publish(job, "tag/1/manifest", &["t", "u"]);
     for (key, replaces) in [("list/1/a", None), ("list/1/b", Some("list/1/a"))] {
         let list = KeptList::new(object(key), 1, 0);
         let kept = log.apply(Command::KeepList(Box::new(KeepList {

@@ -1,6 +1,23 @@
 //! Batches, loads and requests are each applied exactly once.
 
-use super::*;
+use super::{arrival_times::entry_at, *};
+
+pub(super) fn load_state(outcome: Outcome) -> LoadState {
+    match outcome {
+        Outcome::Load(state) => state,
+        other => panic!("{other:?} is no load"),
+    }
+}
+
+/// The command that finishes a load after `sequences` requests, without a profile.
+pub(super) fn close_load(load: &LoadState, sequences: u64) -> Command {
+    Command::CloseLoad {
+        producer: load.producer,
+        epoch: load.epoch,
+        sequences,
+        profile: None,
+    }
+}
 
 #[test]
 fn a_batch_is_taken_in_chain_order_with_dense_people_and_consecutive_sequences() {
@@ -73,25 +90,18 @@ fn a_load_is_the_same_load_again_and_fences_its_older_self() {
             bytes: 9,
         })
     };
-    let state = |outcome| match outcome {
-        Outcome::Load(state) => state,
-        other => panic!("{other:?}"),
-    };
-    let first = state(log.apply(open()));
-    let second = state(log.apply(open()));
+    let first = load_state(log.apply(open()));
+    let second = load_state(log.apply(open()));
     assert_eq!(
         (first.producer, first.epoch + 1),
         (second.producer, second.epoch)
     );
-    let close = |epoch| Command::CloseLoad {
-        producer: first.producer,
-        epoch,
-        sequences: 0,
-        profile: None,
-    };
-    assert_eq!(refusal(log.apply(close(first.epoch))), ErrorKind::Conflict);
-    assert!(state(log.apply(close(second.epoch))).finished);
-    let third = state(log.apply(open()));
+    assert_eq!(
+        refusal(log.apply(close_load(&first, 0))),
+        ErrorKind::Conflict
+    );
+    assert!(load_state(log.apply(close_load(&second, 0))).finished);
+    let third = load_state(log.apply(open()));
     assert!(third.finished && third.epoch == second.epoch);
 }
 
@@ -120,9 +130,7 @@ fn rows_of_loads_from_before_tables_were_counted_are_not_forgotten() {
         file: "f.csv".into(),
         bytes: 40,
     };
-    let Outcome::Load(load) = log.apply(Command::OpenLoad(load)) else {
-        panic!("no load");
-    };
+    let load = load_state(log.apply(Command::OpenLoad(load)));
     let request = |sequence| BatchRequest {
         producer: load.producer,
         epoch: load.epoch,
@@ -218,11 +226,7 @@ fn producers_without_a_name_are_forgotten_once_nobody_uses_them() {
     let mut log = Log::new();
     let mut at = |hour: i64, command: Command| {
         log.index += 1;
-        let entry = Entry {
-            stamp: hour * HOUR,
-            request: None,
-            command,
-        };
+        let entry = entry_at(hour * HOUR, command);
         let outcome = log.catalog.apply(LogIndex(log.index), Term(1), &entry);
         let known = log.catalog.producers.keys().map(|id| id.0);
         (outcome, known.collect::<Vec<u64>>())

@@ -1,6 +1,6 @@
 //! The stored encoding of entries and catalogs.
 
-use super::*;
+use super::{arrival_times::entry_at, *};
 
 #[test]
 fn catalogs_and_entries_survive_their_bytes() {
@@ -30,11 +30,7 @@ fn known_bug_a_snapshot_without_producers_is_found() {
 #[test]
 fn golden_bytes_of_an_entry() {
     let command = Command::OpenProducer { name: "p".into() };
-    let entry = Entry {
-        stamp: 7,
-        request: None,
-        command,
-    };
+    let entry = entry_at(7, command);
     let golden: &[u8] = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\
         \x81\xacOpenProducer\x81\xa4name\xa1p";
     assert_eq!(codec::encode_entry(&entry), golden);
@@ -46,11 +42,7 @@ fn golden_bytes_of_a_batch_without_and_with_positions() {
     let Command::Batch(mut plain) = batch(1, 0, vec![]) else {
         panic!("no batch");
     };
-    let entry = |command| Entry {
-        stamp: 7,
-        request: None,
-        command,
-    };
+    let entry = |command| entry_at(7, command);
     let golden: &[u8] = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\x81\xa5Batch\x89\
         \xa5chain\x01\xa6object\x82\xa3key\xa9journal/1\xa5bytes\x01\xa5nonce\xdc\x00\x10\
         \x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\x07\xa8sections\x91\x92\x01\
@@ -78,13 +70,14 @@ fn golden_bytes_of_a_batch_without_and_with_positions() {
 
 #[test]
 fn golden_bytes_of_letters_that_expire_without_and_with_a_decision() {
-    let entry = |expired| Entry {
-        stamp: 7,
-        request: None,
-        command: Command::ExpireLetters {
-            kept_us: 9,
-            expired,
-        },
+    let entry = |expired| {
+        entry_at(
+            7,
+            Command::ExpireLetters {
+                kept_us: 9,
+                expired,
+            },
+        )
     };
     let early: &[u8] = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\
         \x81\xadExpireLetters\x81\xa7kept_us\x09";
@@ -106,11 +99,7 @@ fn golden_bytes_of_letters_that_expire_without_and_with_a_decision() {
 fn golden_bytes_of_people_resolved_anew() {
     let mut log = Log::new();
     let encoded = |command: &Command| {
-        let entry = Entry {
-            stamp: 7,
-            request: None,
-            command: command.clone(),
-        };
+        let entry = entry_at(7, command.clone());
         let bytes = codec::encode_entry(&entry);
         assert_eq!(codec::decode_entry(&bytes).expect("just written"), entry);
         bytes
@@ -168,11 +157,7 @@ fn golden_bytes_of_coordinators() {
         ),
     ];
     for (command, golden) in golden {
-        let entry = Entry {
-            stamp: 7,
-            request: None,
-            command,
-        };
+        let entry = entry_at(7, command);
         let head = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\x81";
         let golden = [&head[..], golden].concat();
         assert_eq!(codec::encode_entry(&entry), golden);
@@ -182,14 +167,13 @@ fn golden_bytes_of_coordinators() {
 
 #[test]
 fn golden_bytes_of_a_tag_that_is_deleted() {
-    let entry = Entry {
-        stamp: 7,
-        request: None,
-        command: Command::DeleteTag {
+    let entry = entry_at(
+        7,
+        Command::DeleteTag {
             name: name("t"),
             checked: LogIndex(5),
         },
-    };
+    );
     let golden: &[u8] = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\
         \x81\xa9DeleteTag\x82\xa4name\xa1t\xa7checked\x05";
     assert_eq!(codec::encode_entry(&entry), golden);

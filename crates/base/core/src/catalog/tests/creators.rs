@@ -18,12 +18,11 @@ fn saved(text: &str, expr: &str) -> SegmentDefinition {
 
 fn define(log: &mut Log, actor: Option<&str>, documents: ApplyDocuments) {
     let documents = ApplyDocuments {
-        chain: log.catalog.chain + 1,
         author: Some(Author::default()),
         creator: actor.map(account),
         ..documents
     };
-    let outcome = log.apply(Command::Apply(Box::new(documents)));
+    let outcome = log.define(documents);
     assert!(!outcome.is_refusal(), "{outcome:?}");
 }
 

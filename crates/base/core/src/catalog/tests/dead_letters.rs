@@ -1,6 +1,10 @@
 //! Dead letters are replayed once, and expire by the log's commit times.
 
-use super::*;
+use super::{
+    arrival_times::entry_at,
+    batches::{close_load, load_state},
+    *,
+};
 
 const HOUR: i64 = 3_600_000_000;
 
@@ -20,10 +24,7 @@ fn load(log: &mut Log) -> LoadState {
         file: "a.csv".into(),
         bytes: 1,
     };
-    match log.apply(Command::OpenLoad(open)) {
-        Outcome::Load(load) => load,
-        other => panic!("{other:?} is no load"),
-    }
+    load_state(log.apply(Command::OpenLoad(open)))
 }
 
 fn request(producer: ProducerId, epoch: u64, (rows, rejected): (u64, u64)) -> BatchRequest {
@@ -92,12 +93,7 @@ fn what_was_read_before_another_replay_or_an_undoing_is_not_taken() {
         refusal(take(&mut log, 2, late, Some(load.producer))),
         ErrorKind::Conflict
     );
-    log.apply(Command::CloseLoad {
-        producer: load.producer,
-        epoch: load.epoch,
-        sequences: 1,
-        profile: None,
-    });
+    log.apply(close_load(&load, 1));
     let mut entry = ChangePeople::new(2, object("journal/5"), [5; 16]);
     entry.operation = Some(PeopleOperation::Retract {
         load: load.producer,
@@ -115,11 +111,7 @@ fn what_was_read_before_another_replay_or_an_undoing_is_not_taken() {
 fn letters_expire_by_the_times_of_entries() {
     let mut catalog = Log::new().catalog;
     let mut at = |index: u64, hour: i64, command: Command| {
-        let entry = Entry {
-            stamp: hour * HOUR,
-            request: None,
-            command,
-        };
+        let entry = entry_at(hour * HOUR, command);
         catalog.apply(LogIndex(index), Term(1), &entry);
         catalog.clone()
     };

@@ -8,24 +8,59 @@ use crate::{
     value::Value,
 };
 
+impl Log {
+    /// Applies `documents` as the next entry of the chain.
+    pub(super) fn define(&mut self, documents: ApplyDocuments) -> Outcome {
+        let chain = self.catalog.chain + 1;
+        self.apply(Command::Apply(Box::new(ApplyDocuments {
+            chain,
+            ..documents
+        })))
+    }
+
+    /// Defines tags, which must be accepted.
+    pub(super) fn define_tags(&mut self, tags: Vec<TagDefinition>) {
+        let outcome = self.define(ApplyDocuments {
+            tags,
+            ..Default::default()
+        });
+        assert!(!outcome.is_refusal(), "{outcome:?}");
+    }
+}
+
+/// A rule that gives the value 1.
+pub(super) fn rule_of(when: &str, expr: Expr) -> TagRule {
+    TagRule {
+        when: when.to_owned(),
+        expr,
+        value: Value::Int(1),
+        line: 0,
+    }
+}
+
+/// The command that defines segments as entry `chain` of the chain.
+pub(super) fn with_segments(chain: u64, segments: Vec<SegmentDefinition>) -> Command {
+    Command::Apply(Box::new(ApplyDocuments {
+        chain,
+        segments,
+        ..Default::default()
+    }))
+}
+
 #[test]
 fn a_cycle_of_segments_is_refused_and_named_and_nothing_is_kept() {
     let mut log = Log::new();
-    let apply = |chain, segments| {
-        Command::Apply(Box::new(ApplyDocuments {
-            chain,
-            segments,
-            ..Default::default()
-        }))
-    };
     let to = |text: &str| Expr::Not(Box::new(Expr::Segment(name(text))));
-    let outcome = log.apply(apply(1, vec![segment("a", to("b")), segment("b", to("a"))]));
+    let outcome = log.apply(with_segments(
+        1,
+        vec![segment("a", to("b")), segment("b", to("a"))],
+    ));
     let Outcome::Refused(refused) = outcome else {
         panic!("{outcome:?}")
     };
     assert!(refused.message.contains("a → b → a"), "{}", refused.message);
     assert!(log.catalog.segments.is_empty() && log.catalog.chain == 0);
-    log.apply(apply(
+    log.apply(with_segments(
         1,
         vec![segment("a", Expr::All), segment("b", to("a"))],
     ));
@@ -37,12 +72,8 @@ fn a_cycle_of_segments_is_refused_and_named_and_nothing_is_kept() {
 fn a_segment_is_read_as_it_was_at_each_index() {
     let mut log = Log::new();
     let mut define = |chain, expr| {
-        let documents = ApplyDocuments {
-            chain,
-            segments: vec![segment("a", expr)],
-            ..Default::default()
-        };
-        assert!(!log.apply(Command::Apply(Box::new(documents))).is_refusal());
+        let command = with_segments(chain, vec![segment("a", expr)]);
+        assert!(!log.apply(command).is_refusal());
         LogIndex(log.index)
     };
     let (all, nobody) = (define(1, Expr::All), define(2, Expr::Nothing));
@@ -173,10 +204,8 @@ fn a_rule_that_stands_elsewhere_in_its_file_is_no_change() {
     let mut log = Log::new();
     let documents = |chain, line| {
         let rule = TagRule {
-            when: "TRUE".to_owned(),
-            expr: Expr::All,
-            value: Value::Int(1),
             line,
+            ..rule_of("TRUE", Expr::All)
         };
         let stage = TagDefinition {
             rules: vec![rule],

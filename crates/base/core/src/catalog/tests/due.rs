@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::*;
+use super::{arrival_times::entry_at, runs::result_of, *};
 use crate::schedule::{DueRun, agenda, awaited, first_free, next_due};
 
 /// A cluster whose clock is its log: each entry is stamped one second later.
@@ -30,11 +30,7 @@ impl World {
     fn at(&mut self, second: i64, command: Command) -> Outcome {
         let log = &mut self.0;
         log.index += 1;
-        let entry = Entry {
-            stamp: second * SECOND,
-            request: None,
-            command,
-        };
+        let entry = entry_at(second * SECOND, command);
         log.catalog.apply(LogIndex(log.index), Term(1), &entry)
     }
 
@@ -77,14 +73,7 @@ impl World {
     }
 
     fn publish(&mut self, second: i64, job: JobId, tags: &[&str]) {
-        let tags = tags.iter().map(|tag| PublishedTag {
-            name: name(tag),
-            rows: 1,
-        });
-        let publish = PublishTags {
-            tags: tags.collect(),
-            ..PublishTags::new(job, object("m"))
-        };
+        let publish = result_of(job, "m", tags);
         let published = self.at(second, Command::PublishTags(publish));
         assert!(!published.is_refusal(), "{published:?}");
     }

@@ -17,11 +17,10 @@ fn define(log: &mut Log, documents: &[&str]) -> Outcome {
         _ => panic!("not an identifier type"),
     });
     let documents = ApplyDocuments {
-        chain: log.catalog.chain + 1,
         identifiers: types.collect(),
         ..ApplyDocuments::default()
     };
-    log.apply(Command::Apply(Box::new(documents)))
+    log.define(documents)
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Static lists: concurrent changes conflict, lists in use stay, and old versions expire.
 
-use super::*;
+use super::{definitions::with_segments, *};
 
 fn keep(text: &str, replaces: Option<&str>, key: &str) -> Command {
     Command::KeepList(Box::new(KeepList {
@@ -63,13 +63,7 @@ fn a_frozen_segment_never_changes() {
 fn a_list_that_is_used_stays_and_a_segment_names_only_what_is_there() {
     let mut log = Log::new();
     let to = |text: &str| Expr::Not(Box::new(Expr::List(name(text))));
-    let apply = |chain| {
-        Command::Apply(Box::new(ApplyDocuments {
-            chain,
-            segments: vec![segment("customers", to("staff"))],
-            ..Default::default()
-        }))
-    };
+    let apply = |chain| with_segments(chain, vec![segment("customers", to("staff"))]);
     assert_eq!(refusal(log.apply(apply(1))), ErrorKind::Invalid);
     log.apply(keep("staff", None, "1"));
     assert!(!log.apply(apply(1)).is_refusal());

@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::*;
+use super::{definitions::rule_of, *};
 use crate::{
     id::AsOf,
     live::{InputVersion, VersionKey},
-    schema::TagRule,
     segment::parse,
-    value::Value,
 };
 
 const DAY: i64 = 24 * 60 * 60 * 1_000_000;
@@ -45,12 +43,11 @@ fn ticking() -> LiveDependencies {
 }
 
 fn define(log: &mut Log, tags: Vec<TagDefinition>, segments: Vec<SegmentDefinition>) {
-    let outcome = log.apply(Command::Apply(Box::new(ApplyDocuments {
-        chain: log.catalog.chain + 1,
+    let outcome = log.define(ApplyDocuments {
         tags,
         segments,
         ..Default::default()
-    })));
+    });
     assert!(!outcome.is_refusal(), "{outcome:?}");
 }
 
@@ -150,12 +147,7 @@ fn only_tags_that_read_the_clock_tick_and_their_readers_run_with_them() {
 #[test]
 fn a_tag_is_due_when_it_computes_something_else_or_its_run_is_old() {
     let when = "segment('big')";
-    let rule = TagRule {
-        when: when.to_owned(),
-        expr: parse(when).expect("valid"),
-        value: Value::Int(1),
-        line: 0,
-    };
+    let rule = rule_of(when, parse(when).expect("valid"));
     let ruled = TagDefinition {
         sql: String::new(),
         rules: vec![rule],

@@ -12,11 +12,10 @@ fn put(log: &mut Log, key: &str) {
 
 fn define(log: &mut Log, table: TableSchema) -> Outcome {
     let documents = ApplyDocuments {
-        chain: log.catalog.chain + 1,
         tables: vec![table],
         ..ApplyDocuments::default()
     };
-    log.apply(Command::Apply(Box::new(documents)))
+    log.define(documents)
 }
 
 #[test]

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::*;
+use super::{definitions::rule_of, *};
 use crate::{
-    schema::{OnMissing, TagRule, TemplateDefinition},
+    schema::{OnMissing, TemplateDefinition},
     segment::{Scalar, parse},
-    value::Value,
 };
 
 fn reads(tag: &str) -> Expr {
@@ -14,12 +13,7 @@ fn reads(tag: &str) -> Expr {
 }
 
 fn of_rules(text: &str, when: Expr) -> TagDefinition {
-    let rule = TagRule {
-        when: String::new(),
-        expr: when,
-        value: Value::Int(1),
-        line: 0,
-    };
+    let rule = rule_of("", when);
     TagDefinition {
         sql: String::new(),
         rules: vec![rule],
@@ -41,7 +35,6 @@ fn world() -> (Log, BTreeMap<Name, SqlReads>) {
         sections: Vec::new(),
     };
     let documents = ApplyDocuments {
-        chain: 1,
         tags: vec![
             tag("base"),
             tag("sum"),
@@ -56,7 +49,7 @@ fn world() -> (Log, BTreeMap<Name, SqlReads>) {
         templates: vec![template],
         ..Default::default()
     };
-    assert!(!log.apply(Command::Apply(Box::new(documents))).is_refusal());
+    assert!(!log.define(documents).is_refusal());
     let of_sum = SqlReads {
         tables: BTreeSet::from([name("orders")]),
         tags: BTreeSet::from([name("base")]),
@@ -147,12 +140,11 @@ fn what_would_be_too_many_cases_only_the_run_can_tell() {
     };
     let mut log = Log::new();
     let documents = ApplyDocuments {
-        chain: 1,
         tags: [vec![tag("base"), tag("other")], staged("base")].concat(),
         segments: vec![segment("all", sum), segment("one", reads("stage7"))],
         ..Default::default()
     };
-    assert!(!log.apply(Command::Apply(Box::new(documents))).is_refusal());
+    assert!(!log.define(documents).is_refusal());
     let documents = ApplyDocuments {
         tags: staged("other"),
         ..Default::default()

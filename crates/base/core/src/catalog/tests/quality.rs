@@ -1,6 +1,6 @@
 //! The quality statistics that are kept for finished loads.
 
-use super::*;
+use super::{arrival_times::entry_at, batches::load_state, *};
 use crate::{
     limits::QUALITY_LOADS_MAX,
     quality::{ColumnProfile, FileProfile, IdentifierCounts, LoadCounts, Reason},
@@ -15,14 +15,7 @@ fn open(log: &mut Log, file: &str) -> LoadState {
         file: file.into(),
         bytes: 9,
     };
-    state(log.apply(Command::OpenLoad(open)))
-}
-
-fn state(outcome: Outcome) -> LoadState {
-    match outcome {
-        Outcome::Load(state) => state,
-        other => panic!("{other:?}"),
-    }
+    load_state(log.apply(Command::OpenLoad(open)))
 }
 
 fn close(load: &LoadState, sequences: u64, rows: Option<u64>) -> Command {
@@ -84,7 +77,7 @@ fn a_finished_load_keeps_its_profile_and_what_was_found_in_its_rows() {
         ErrorKind::Conflict
     );
     assert!(log.catalog.load_quality.is_empty(), "it is not finished");
-    assert!(state(log.apply(close(&load, 2, Some(9)))).finished);
+    assert!(load_state(log.apply(close(&load, 2, Some(9)))).finished);
 
     let kept = log.catalog.load_quality.get("t").expect("kept").clone();
     assert_eq!(kept.len(), 1);
@@ -109,7 +102,7 @@ fn a_finished_load_keeps_its_profile_and_what_was_found_in_its_rows() {
     assert!(log.catalog.load_counts.is_empty());
 
     // Closing the load again changes nothing.
-    assert!(state(log.apply(close(&load, 2, Some(7)))).finished);
+    assert!(load_state(log.apply(close(&load, 2, Some(7)))).finished);
     assert_eq!(log.catalog.load_quality.get("t"), Some(&kept));
     let bytes = codec::encode_catalog(&log.catalog);
     let read = codec::decode_catalog(&bytes).expect("just written");
@@ -121,7 +114,7 @@ fn a_client_that_tells_nothing_finishes_its_load_all_the_same() {
     let mut log = Log::new();
     let load = open(&mut log, "a.csv");
     taken(&mut log, 1, &load, counts(4));
-    assert!(state(log.apply(close(&load, 1, None))).finished);
+    assert!(load_state(log.apply(close(&load, 1, None))).finished);
     assert!(log.catalog.load_quality.is_empty());
     assert!(log.catalog.load_counts.is_empty());
 }
@@ -142,15 +135,16 @@ fn the_last_ten_loads_of_a_table_are_kept() {
 
 #[test]
 fn golden_bytes_of_a_load_that_is_closed_without_and_with_a_profile() {
-    let entry = |profile: Option<FileProfile>| Entry {
-        stamp: 7,
-        request: None,
-        command: Command::CloseLoad {
-            producer: ProducerId(1),
-            epoch: 2,
-            sequences: 3,
-            profile: profile.map(Box::new),
-        },
+    let entry = |profile: Option<FileProfile>| {
+        entry_at(
+            7,
+            Command::CloseLoad {
+                producer: ProducerId(1),
+                epoch: 2,
+                sequences: 3,
+                profile: profile.map(Box::new),
+            },
+        )
     };
     let start = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\x81\xa9CloseLoad";
     let plain = b"\xa8producer\x01\xa5epoch\x02\xa9sequences\x03";

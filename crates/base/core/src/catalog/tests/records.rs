@@ -82,7 +82,6 @@ fn a_policy_rejects_documents_that_were_checked_before_it() {
     assert_eq!(log.catalog.outcomes_table, None);
     for (checked, is_rejected) in [(earlier, true), (LogIndex(log.index), false)] {
         let documents = ApplyDocuments {
-            chain: log.catalog.chain + 1,
             checked: Some(checked),
             tags: vec![TagDefinition {
                 status: crate::schema::TagStatus::Deprecated,
@@ -90,7 +89,7 @@ fn a_policy_rejects_documents_that_were_checked_before_it() {
             }],
             ..ApplyDocuments::default()
         };
-        let outcome = log.apply(Command::Apply(Box::new(documents)));
+        let outcome = log.define(documents);
         assert_eq!(outcome.is_refusal(), is_rejected);
     }
 }
@@ -110,12 +109,11 @@ fn documents_in_records_are_applied_with_definitions_or_not_at_all() {
     let mut log = Log::new();
     let apply = |log: &mut Log, segments, record| {
         let documents = ApplyDocuments {
-            chain: log.catalog.chain + 1,
             segments,
             records: vec![record],
             ..ApplyDocuments::default()
         };
-        log.apply(Command::Apply(Box::new(documents)))
+        log.define(documents)
     };
     let sms = |expected, body| put("channel/sms", expected, body);
     let delete = RecordChange::delete("channel/sms", Expected::Any);

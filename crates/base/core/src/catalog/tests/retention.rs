@@ -76,26 +76,10 @@ fn a_version_that_a_pin_reads_outlives_newer_ones_and_the_floor() {
         history: 1,
         ..tag("t")
     };
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![one],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
+    log.define_tags(vec![one]);
     let run = |log: &mut Log| {
-        log.apply(Command::OpenJob {
-            tags: vec![name("t")],
-            as_of: 7,
-        });
-        let tags = vec![PublishedTag {
-            name: name("t"),
-            rows: 1,
-        }];
-        let job = JobId(log.index);
-        log.apply(Command::PublishTags(PublishTags {
-            tags,
-            ..PublishTags::new(job, object("m"))
-        }));
+        let job = log.open_job(&["t"]);
+        log.publish(job, "m", &["t"]);
     };
     run(&mut log);
     let pinned = LogIndex(log.index);
@@ -171,17 +155,8 @@ fn history_that_a_saved_segment_reads_does_not_expire() {
     };
     for _ in 0..7 {
         retained(&mut log);
-        log.apply(Command::OpenJob {
-            tags: vec![name("t")],
-            as_of: 7,
-        });
-        log.apply(Command::PublishTags(PublishTags {
-            tags: vec![PublishedTag {
-                name: name("t"),
-                rows: 1,
-            }],
-            ..PublishTags::new(JobId(log.index), object("m"))
-        }));
+        let job = log.open_job(&["t"]);
+        log.publish(job, "m", &["t"]);
     }
     assert_eq!(retained(&mut log), [2, 5, 6, 7]);
     log.apply(Command::DeleteSegment { name: name("s") });

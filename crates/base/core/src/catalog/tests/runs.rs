@@ -4,33 +4,39 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 
+/// The result of a run that has computed one row of each of `tags`.
+pub(super) fn result_of(job: JobId, manifest: &str, tags: &[&str]) -> PublishTags {
+    let published = tags.iter().map(|tag| PublishedTag {
+        name: name(tag),
+        rows: 1,
+    });
+    PublishTags {
+        tags: published.collect(),
+        ..PublishTags::new(job, object(manifest))
+    }
+}
+
+impl Log {
+    /// Starts a run of `tags`, as of 7.
+    pub(super) fn open_job(&mut self, tags: &[&str]) -> JobId {
+        let tags = tags.iter().map(|tag| name(tag)).collect();
+        match self.apply(Command::OpenJob { tags, as_of: 7 }) {
+            Outcome::Job(job) => job,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    pub(super) fn publish(&mut self, job: JobId, manifest: &str, tags: &[&str]) -> Outcome {
+        self.apply(Command::PublishTags(result_of(job, manifest, tags)))
+    }
+}
+
 #[test]
 fn a_run_is_published_once_on_all_shards_or_not_at_all() {
     let mut log = Log::new();
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![tag("t")],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
-    let open = |log: &mut Log| match log.apply(Command::OpenJob {
-        tags: vec![name("t")],
-        as_of: 7,
-    }) {
-        Outcome::Job(job) => job,
-        other => panic!("{other:?}"),
-    };
-    let publish = |job| {
-        let tags = vec![PublishedTag {
-            name: name("t"),
-            rows: 1,
-        }];
-        Command::PublishTags(PublishTags {
-            tags,
-            ..PublishTags::new(job, object("tag/1"))
-        })
-    };
-    let job = open(&mut log);
+    log.define_tags(vec![tag("t")]);
+    let publish = |job| Command::PublishTags(result_of(job, "tag/1", &["t"]));
+    let job = log.open_job(&["t"]);
     assert_eq!(log.catalog.oldest_kept(), LogIndex(0));
     let published = log.apply(publish(job));
     assert_eq!(
@@ -38,14 +44,14 @@ fn a_run_is_published_once_on_all_shards_or_not_at_all() {
         Outcome::Published(vec![(name("t"), TagVersion(1))])
     );
     assert_eq!(refusal(log.apply(publish(job))), ErrorKind::Conflict);
-    let failed = open(&mut log);
+    let failed = log.open_job(&["t"]);
     log.apply(Command::FailJob {
         job: failed,
         reason: "no".into(),
         end: JobEnd::Lost,
     });
     assert_eq!(refusal(log.apply(publish(failed))), ErrorKind::Conflict);
-    let again = open(&mut log);
+    let again = log.open_job(&["t"]);
     log.apply(publish(again));
     let at = log.catalog.version_at("t", LogIndex(log.index - 1));
     assert_eq!(at.map(|published| published.version), Some(TagVersion(1)));
@@ -67,28 +73,10 @@ fn known_bug_a_run_published_twice_is_found() {
 #[test]
 fn what_a_run_has_published_is_told_by_its_job() {
     let mut log = Log::new();
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![tag("t")],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
-    let open = Command::OpenJob {
-        tags: vec![name("t")],
-        as_of: 7,
-    };
-    let Outcome::Job(job) = log.apply(open.clone()) else {
-        panic!("refused");
-    };
+    log.define_tags(vec![tag("t")]);
+    let job = log.open_job(&["t"]);
     assert!(log.catalog.published_by(job).is_empty());
-    let tags = vec![PublishedTag {
-        name: name("t"),
-        rows: 1,
-    }];
-    log.apply(Command::PublishTags(PublishTags {
-        tags,
-        ..PublishTags::new(job, object("tag/1"))
-    }));
+    log.publish(job, "tag/1", &["t"]);
     // A rollback republishes the values as a new version, which belongs to no run.
     log.apply(Command::RollbackTag {
         name: name("t"),
@@ -108,35 +96,17 @@ fn with_keeping() -> Log {
         on_missing: crate::schema::OnMissing::KeepLast,
         ..tag("keeping")
     };
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![keeping, tag("reader"), tag("second"), tag("other")],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
+    log.define_tags(vec![keeping, tag("reader"), tag("second"), tag("other")]);
     log.apply(Command::RaiseLevel { level: 1 });
     log
 }
 
-fn open(log: &mut Log, tags: &[&str]) -> JobId {
-    let tags = tags.iter().map(|tag| name(tag)).collect();
-    match log.apply(Command::OpenJob { tags, as_of: 7 }) {
-        Outcome::Job(job) => job,
-        other => panic!("{other:?}"),
-    }
-}
-
 fn publish(log: &mut Log, job: JobId, tags: &[&str]) -> Vec<(String, u64)> {
-    let published = tags.iter().map(|tag| PublishedTag {
-        name: name(tag),
-        rows: 1,
-    });
     let reads = [("reader", "keeping"), ("second", "reader")];
     let reads = reads.map(|(tag, input)| (name(tag), BTreeSet::from([name(input)])));
     let outcome = log.apply(Command::PublishTags(PublishTags {
-        tags: published.collect(),
         reads: BTreeMap::from(reads),
-        ..PublishTags::new(job, object("tag/1"))
+        ..result_of(job, "tag/1", tags)
     }));
     let Outcome::Published(versions) = outcome else {
         panic!("{outcome:?}");
@@ -152,8 +122,8 @@ fn version(tag: &str, number: u64) -> (String, u64) {
 #[test]
 fn a_replaced_version_fails_who_keeps_its_values_and_who_reads_them_and_nobody_else() {
     let mut log = with_keeping();
-    let slow = open(&mut log, &KEEPING);
-    let quick = open(&mut log, &["keeping"]);
+    let slow = log.open_job(&KEEPING);
+    let quick = log.open_job(&["keeping"]);
     let first = publish(&mut log, quick, &["keeping"]);
     assert_eq!(first, [version("keeping", 1)]);
     assert_eq!(publish(&mut log, slow, &KEEPING), [version("other", 1)]);
@@ -173,7 +143,7 @@ fn a_replaced_version_fails_who_keeps_its_values_and_who_reads_them_and_nobody_e
         "the version that came between is good"
     );
     assert!(log.catalog.failing_at("reader", now).is_some());
-    let next = open(&mut log, &KEEPING);
+    let next = log.open_job(&KEEPING);
     let versions = [("keeping", 2), ("reader", 1), ("second", 1), ("other", 2)];
     let versions = versions.map(|(tag, number)| version(tag, number));
     assert_eq!(publish(&mut log, next, &KEEPING), versions);
@@ -183,23 +153,16 @@ fn a_replaced_version_fails_who_keeps_its_values_and_who_reads_them_and_nobody_e
 fn a_run_with_an_overtaken_tag_is_refused_while_a_coordinator_is_older() {
     let mut log = with_keeping();
     log.catalog.level = 0;
-    let [slow, quick] = [(); 2].map(|()| open(&mut log, &KEEPING));
+    let [slow, quick] = [(); 2].map(|()| log.open_job(&KEEPING));
     assert_eq!(publish(&mut log, quick, &KEEPING).len(), KEEPING.len());
-    let tags = KEEPING.map(|tag| PublishedTag {
-        name: name(tag),
-        rows: 1,
-    });
-    let refused = log.apply(Command::PublishTags(PublishTags {
-        tags: tags.to_vec(),
-        ..PublishTags::new(slow, object("m"))
-    }));
+    let refused = log.publish(slow, "m", &KEEPING);
     assert_eq!(refusal(refused), ErrorKind::Conflict);
 }
 
 #[test]
 fn a_run_whose_only_tag_was_overtaken_has_said_what_became_of_it() {
     let mut log = with_keeping();
-    let [slow, quick] = [(); 2].map(|()| open(&mut log, &["keeping"]));
+    let [slow, quick] = [(); 2].map(|()| log.open_job(&["keeping"]));
     publish(&mut log, quick, &["keeping"]);
     assert!(publish(&mut log, slow, &["keeping"]).is_empty());
     assert!(log.catalog.is_concluded(slow));
@@ -208,29 +171,16 @@ fn a_run_whose_only_tag_was_overtaken_has_said_what_became_of_it() {
 #[test]
 fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
     let mut log = Log::new();
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![tag("good"), tag("bad")],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
+    log.define_tags(vec![tag("good"), tag("bad")]);
     let run = |log: &mut Log, good: &[&str], bad: &[&str]| {
-        let tags = vec![name("good"), name("bad")];
-        let Outcome::Job(job) = log.apply(Command::OpenJob { tags, as_of: 7 }) else {
-            panic!("refused");
-        };
-        let published = good.iter().map(|tag| PublishedTag {
-            name: name(tag),
-            rows: 1,
-        });
+        let job = log.open_job(&["good", "bad"]);
         let failed = bad.iter().map(|tag| FailedTag {
             name: name(tag),
             reason: FailureReason::Input(name("other")),
         });
         let publish = PublishTags {
-            tags: published.collect(),
             failed: failed.collect(),
-            ..PublishTags::new(job, object("tag/1"))
+            ..result_of(job, "tag/1", good)
         };
         (job, log.apply(Command::PublishTags(publish)))
     };
@@ -271,19 +221,8 @@ fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
 #[test]
 fn a_run_of_one_tag_that_fails_is_its_failure() {
     let mut log = Log::new();
-    let documents = ApplyDocuments {
-        chain: 1,
-        tags: vec![tag("bad")],
-        ..Default::default()
-    };
-    log.apply(Command::Apply(Box::new(documents)));
-    let open = Command::OpenJob {
-        tags: vec![name("bad")],
-        as_of: 8,
-    };
-    let Outcome::Job(job) = log.apply(open) else {
-        panic!("refused");
-    };
+    log.define_tags(vec![tag("bad")]);
+    let job = log.open_job(&["bad"]);
     log.apply(Command::FailJob {
         job,
         reason: "two values".into(),

@@ -1,7 +1,7 @@
 //! The declared size: which nodes are surplus, in which order they are removed, and how pods
 //! rejoin.
 
-use super::*;
+use super::{arrival_times::entry_at, *};
 
 fn declare(coordinators: Option<u32>, workers: Option<u32>) -> Command {
     Command::Scale(ScalingChange::DeclareSize(ClusterSize {
@@ -205,11 +205,7 @@ fn golden_bytes_of_scaling_changes() {
         ),
     ];
     for (command, golden) in golden {
-        let entry = Entry {
-            stamp: 7,
-            request: None,
-            command,
-        };
+        let entry = entry_at(7, command);
         let head = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\x81\xa5Scale\x81";
         let golden = [&head[..], golden].concat();
         assert_eq!(codec::encode_entry(&entry), golden);

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, fmt::Debug};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
-use super::*;
+use super::{arrival_times::entry_at, *};
 use crate::{
     schema::{Computation, TableLabels, TagForm, ViewDefinition},
     segment::parse,
@@ -112,14 +112,13 @@ fn every_tag_form_survives_a_log_entry() {
         });
         let mut tag = TagDefinition::new(Name::new("a").expect("a name"), TagKind::Int, "");
         tag.form = Some(Box::new(form));
-        let entry = Entry {
-            stamp: 1,
-            request: None,
-            command: Command::Apply(Box::new(ApplyDocuments {
+        let entry = entry_at(
+            1,
+            Command::Apply(Box::new(ApplyDocuments {
                 tags: vec![tag],
                 ..ApplyDocuments::default()
             })),
-        };
+        );
         let decoded = codec::decode_entry(&codec::encode_entry(&entry));
         assert_eq!(decoded.expect("just written"), entry);
     }

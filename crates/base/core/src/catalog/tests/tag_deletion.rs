@@ -1,24 +1,7 @@
 //! Deleted tags, and later tags that reuse their names.
 
-use super::*;
-use crate::{catalog::Needed, schema::TagRule, value::Value};
-
-fn define(log: &mut Log, documents: ApplyDocuments) {
-    let documents = ApplyDocuments {
-        chain: log.catalog.chain + 1,
-        ..documents
-    };
-    let outcome = log.apply(Command::Apply(Box::new(documents)));
-    assert!(!outcome.is_refusal(), "{outcome:?}");
-}
-
-fn define_tags(log: &mut Log, tags: Vec<TagDefinition>) {
-    let documents = ApplyDocuments {
-        tags,
-        ..Default::default()
-    };
-    define(log, documents);
-}
+use super::{definitions::rule_of, *};
+use crate::catalog::Needed;
 
 fn delete(log: &mut Log, text: &str) -> Outcome {
     log.apply(Command::DeleteTag {
@@ -27,22 +10,8 @@ fn delete(log: &mut Log, text: &str) -> Outcome {
     })
 }
 
-fn open(log: &mut Log, text: &str) -> JobId {
-    let tags = vec![name(text)];
-    match log.apply(Command::OpenJob { tags, as_of: 7 }) {
-        Outcome::Job(job) => job,
-        other => panic!("{other:?}"),
-    }
-}
-
 fn publish(log: &mut Log, job: JobId, text: &str) -> Outcome {
-    log.apply(Command::PublishTags(PublishTags {
-        tags: vec![PublishedTag {
-            name: name(text),
-            rows: 1,
-        }],
-        ..PublishTags::new(job, object(&format!("tag/{}/manifest", job.0)))
-    }))
+    log.publish(job, &format!("tag/{}/manifest", job.0), &[text])
 }
 
 /// The number and kind of the version of tag `t` that is read at `index`.
@@ -61,21 +30,11 @@ fn a_tag_that_something_reads_stays_and_the_refusal_names_the_readers() {
     };
     let ruled = TagDefinition {
         sql: String::new(),
-        rules: vec![TagRule {
-            when: "t".to_owned(),
-            expr: reads("t"),
-            value: Value::Int(1),
-            line: 0,
-        }],
+        rules: vec![rule_of("t", reads("t"))],
         ..tag("ruled")
     };
     let itself = TagDefinition {
-        rules: vec![TagRule {
-            when: "alone".to_owned(),
-            expr: reads("alone"),
-            value: Value::Int(1),
-            line: 0,
-        }],
+        rules: vec![rule_of("alone", reads("alone"))],
         ..tag("alone")
     };
     let documents = ApplyDocuments {
@@ -86,7 +45,7 @@ fn a_tag_that_something_reads_stays_and_the_refusal_names_the_readers() {
         ],
         ..Default::default()
     };
-    define(&mut log, documents);
+    assert!(!log.define(documents).is_refusal());
     let Outcome::Refused(refused) = delete(&mut log, "t") else {
         panic!("deleted");
     };
@@ -100,9 +59,9 @@ fn a_tag_that_something_reads_stays_and_the_refusal_names_the_readers() {
 #[test]
 fn a_deletion_and_definitions_that_were_checked_at_the_same_time_refuse_each_other() {
     let mut log = Log::new();
-    define_tags(&mut log, vec![tag("t"), tag("other")]);
+    log.define_tags(vec![tag("t"), tag("other")]);
     let checked = log.catalog.defined;
-    define_tags(&mut log, vec![tag("reader")]);
+    log.define_tags(vec![tag("reader")]);
     let late = Command::DeleteTag {
         name: name("t"),
         checked,
@@ -128,9 +87,9 @@ fn a_deletion_and_definitions_that_were_checked_at_the_same_time_refuse_each_oth
 #[test]
 fn a_deleted_tag_is_read_where_it_was_and_the_next_of_its_name_has_nothing_of_it() {
     let mut log = Log::new();
-    define_tags(&mut log, vec![tag("t")]);
+    log.define_tags(vec![tag("t")]);
     for _ in 0..2 {
-        let job = open(&mut log, "t");
+        let job = log.open_job(&["t"]);
         publish(&mut log, job, "t");
     }
     let old = log.catalog.applied;
@@ -145,10 +104,10 @@ fn a_deleted_tag_is_read_where_it_was_and_the_next_of_its_name_has_nothing_of_it
         kind: TagKind::Category,
         ..tag("t")
     };
-    define_tags(&mut log, vec![other]);
+    log.define_tags(vec![other]);
     let unpublished = log.catalog.applied;
     assert_eq!(refusal(log.apply(back(1))), ErrorKind::NotFound);
-    let job = open(&mut log, "t");
+    let job = log.open_job(&["t"]);
     let published = publish(&mut log, job, "t");
     assert_eq!(
         published,
@@ -173,8 +132,8 @@ fn a_deleted_tag_is_read_where_it_was_and_the_next_of_its_name_has_nothing_of_it
 #[test]
 fn nothing_is_left_of_a_deleted_tag_once_nobody_can_read_it() {
     let mut log = Log::new();
-    define_tags(&mut log, vec![tag("t")]);
-    let job = open(&mut log, "t");
+    log.define_tags(vec![tag("t")]);
+    let job = log.open_job(&["t"]);
     publish(&mut log, job, "t");
     let old = log.catalog.applied;
     delete(&mut log, "t");
@@ -194,8 +153,8 @@ fn a_run_that_outlives_its_tag_gives_nothing_to_nobody_and_to_the_next_of_its_na
         schedule: Some("@daily".to_owned()),
         ..tag(text)
     };
-    define_tags(&mut log, vec![scheduled("t")]);
-    let [to_nobody, failing, to_the_next, to_fail_later] = [(); 4].map(|()| open(&mut log, "t"));
+    log.define_tags(vec![scheduled("t")]);
+    let [to_nobody, failing, to_the_next, to_fail_later] = [(); 4].map(|()| log.open_job(&["t"]));
     let fail = |job| Command::FailJob {
         job,
         reason: "two values".into(),
@@ -206,7 +165,7 @@ fn a_run_that_outlives_its_tag_gives_nothing_to_nobody_and_to_the_next_of_its_na
     let nothing = Outcome::Published(Vec::new());
     assert_eq!(publish(&mut log, to_nobody, "t"), nothing);
     assert_eq!(log.apply(fail(failing)), Outcome::Done);
-    define_tags(&mut log, vec![tag("t")]);
+    log.define_tags(vec![tag("t")]);
     assert_eq!(publish(&mut log, to_the_next, "t"), nothing);
     assert_eq!(log.apply(fail(to_fail_later)), Outcome::Done);
     let state = &log.catalog.tags["t"];

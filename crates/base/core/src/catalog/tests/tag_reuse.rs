@@ -11,11 +11,7 @@ fn log_with_tag() -> Log {
     let mut log = Log::new();
     let level = TAG_REUSE_LEVEL;
     log.apply(Command::RaiseLevel { level });
-    log.apply(Command::Apply(Box::new(ApplyDocuments {
-        chain: 1,
-        tags: vec![tag("t")],
-        ..Default::default()
-    })));
+    log.define_tags(vec![tag("t")]);
     log
 }
 

@@ -30,11 +30,10 @@ fn a_table_fixes_the_zone_but_a_channel_does_not() {
 
     let text = "table: t\nkind: reference\nkey: [a]\ncolumns: {a: text}\n";
     let documents = ApplyDocuments {
-        chain: 1,
         tables: crate::document::declared_tables(text),
         ..ApplyDocuments::default()
     };
-    assert!(!log.apply(Command::Apply(Box::new(documents))).is_refusal());
+    assert!(!log.define(documents).is_refusal());
     assert!(!log.catalog.can_change_zone());
     assert!(set(&mut log, "UTC").is_refusal());
     assert_eq!(set(&mut log, "Asia/Shanghai"), Outcome::Done);

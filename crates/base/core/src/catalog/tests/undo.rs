@@ -1,6 +1,9 @@
 //! Undoing loads, and the `_seq` ranges of their rows.
 
-use super::*;
+use super::{
+    batches::{close_load, load_state},
+    *,
+};
 
 fn open(log: &mut Log, content: &str) -> LoadState {
     open_as(log, content, "m", "")
@@ -14,10 +17,7 @@ fn open_as(log: &mut Log, content: &str, mapping: &str, directory: &str) -> Load
         file: format!("{directory}{content}.csv"),
         bytes: 1,
     };
-    match log.apply(Command::OpenLoad(open)) {
-        Outcome::Load(load) => load,
-        other => panic!("{other:?} is no load"),
-    }
+    load_state(log.apply(Command::OpenLoad(open)))
 }
 
 struct World {
@@ -61,12 +61,7 @@ impl World {
     }
 
     fn close(&mut self, load: &LoadState, sequences: u64) {
-        let close = Command::CloseLoad {
-            producer: load.producer,
-            epoch: load.epoch,
-            sequences,
-            profile: None,
-        };
+        let close = close_load(load, sequences);
         assert!(!self.log.apply(close).is_refusal());
     }
 
@@ -205,12 +200,7 @@ fn a_load_that_is_not_complete_is_undone_and_its_sender_fenced() {
     };
     let late = batch(world.chain + 1, 0, vec![late]);
     assert_eq!(refusal(world.log.apply(late)), ErrorKind::Conflict);
-    let close = Command::CloseLoad {
-        producer: a.producer,
-        epoch: a.epoch,
-        sequences: 1,
-        profile: None,
-    };
+    let close = close_load(&a, 1);
     assert_eq!(refusal(world.log.apply(close)), ErrorKind::Conflict);
     assert_eq!(world.log.catalog.rows_of(&name("orders")).rows, 0);
 }
