@@ -432,13 +432,7 @@ mod tests {
     }
 
     fn at(number: u16, applied: u64) -> (ShardId, Progress) {
-        let progress = Progress {
-            epoch: ShardEpoch(1),
-            applied: LogIndex(applied),
-            hot_bytes: 0,
-            hot_bytes_limit: None,
-            stopped: None,
-        };
+        let progress = crate::testing::progress(ShardEpoch(1), LogIndex(applied));
         (shard(number), progress)
     }
 

@@ -3,9 +3,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use tagma_core::{
-    LogIndex, ShardId,
+    LogIndex, ShardEpoch, ShardId,
     catalog::{
-        ApplyDocuments, Batch, Catalog, Command, CreateCluster, JobId, PeopleList, RuleCounts,
+        ApplyDocuments, Batch, Catalog, Command, CreateCluster, JobId, ObjectRef, PeopleList,
+        RuleCounts,
     },
     document::{Document, parse_documents},
     schema::Name,
@@ -18,6 +19,7 @@ use tokio::time::timeout;
 use crate::{
     proposal::propose,
     raft::{RaftNode, RaftSettings},
+    served::Progress,
 };
 
 /// A timeout that only a failing test reaches.
@@ -87,23 +89,10 @@ impl Alone {
             .await
             .expect("stored");
         let batch = Batch {
-            chain,
-            object: layout.object,
             nonce: layout.nonce.0,
             sections: layout.sections,
             identity: layout.identity,
-            created: Vec::new(),
-            decided: PeopleList::default(),
-            rules: RuleCounts::default(),
-            requests: Vec::new(),
-            tables: Vec::new(),
-            positions: Vec::new(),
-            counts: Vec::new(),
-            replays: Vec::new(),
-            changes_rows: false,
-            suppressed: Vec::new(),
-            copies: Vec::new(),
-            guests: Vec::new(),
+            ..empty_batch(chain, layout.object)
         };
         (self.propose(Command::Batch(Box::new(batch))).await, key)
     }
@@ -149,6 +138,51 @@ async fn start(folder: &TempDir) -> RaftNode {
         .expect("in time")
         .expect("it runs");
     raft
+}
+
+/// The settings of a cluster in UTC, without a key.
+pub(crate) fn new_cluster(id: &str, shard_count: u16) -> CreateCluster {
+    CreateCluster {
+        cluster_id: id.to_owned(),
+        shard_count,
+        key_fingerprint: String::new(),
+        zone: "UTC".to_owned(),
+        is_zone_chosen: false,
+    }
+}
+
+/// A batch that has no sections and changes nothing.
+pub(crate) fn empty_batch(chain: u64, object: ObjectRef) -> Batch {
+    Batch {
+        chain,
+        object,
+        nonce: [0; 16],
+        sections: Vec::new(),
+        identity: None,
+        created: Vec::new(),
+        decided: PeopleList::default(),
+        rules: RuleCounts::default(),
+        requests: Vec::new(),
+        tables: Vec::new(),
+        positions: Vec::new(),
+        counts: Vec::new(),
+        replays: Vec::new(),
+        changes_rows: false,
+        suppressed: Vec::new(),
+        copies: Vec::new(),
+        guests: Vec::new(),
+    }
+}
+
+/// The progress of a shard that is running and has no rows in memory.
+pub(crate) fn progress(epoch: ShardEpoch, applied: LogIndex) -> Progress {
+    Progress {
+        epoch,
+        applied,
+        hot_bytes: 0,
+        hot_bytes_limit: None,
+        stopped: None,
+    }
 }
 
 /// Parses YAML definitions into a command. The caller must still set its `chain` number.

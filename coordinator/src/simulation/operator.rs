@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tagma_core::catalog::{Command, CreateCluster};
+use tagma_core::catalog::Command;
 use tokio::time::sleep;
 
 use super::{
@@ -12,6 +12,7 @@ use super::{
 use crate::{
     proposal::{propose, propose_accepted},
     service::{Context, CoordinatorService},
+    testing::new_cluster,
 };
 
 /// The delay before a coordinator is replaced, chosen so that it happens during the faults.
@@ -30,13 +31,7 @@ pub(super) async fn operate(client: Client, replaced: Option<u64>) {
 }
 
 async fn create(context: Context) -> Option<()> {
-    let create = CreateCluster {
-        cluster_id: CLUSTER.to_owned(),
-        shard_count: SHARDS,
-        key_fingerprint: String::new(),
-        zone: "UTC".to_owned(),
-        is_zone_chosen: false,
-    };
+    let create = new_cluster(CLUSTER, SHARDS);
     // The catalog rejects the command if an earlier attempt was committed, which counts as success.
     let created = propose(&context.raft, Command::CreateCluster(create), None, None).await;
     created.ok().map(drop)

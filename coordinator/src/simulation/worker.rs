@@ -20,10 +20,10 @@ use super::{
     numbers::{CLUSTER, COORDINATORS},
     violation::Bug,
 };
-use crate::{
-    served::Progress,
-    service::{AssignedShard, Context, RegistryService, WorkerHeartbeat, WorkerRegistration},
+use crate::service::{
+    AssignedShard, Context, RegistryService, WorkerHeartbeat, WorkerRegistration,
 };
+use crate::testing::progress;
 
 /// Interval of heartbeats to each coordinator.
 const HEARTBEAT: Duration = Duration::from_millis(150);
@@ -155,13 +155,7 @@ impl Worker {
         let held = hands.given.owned.iter().chain(&hands.given.replicas);
         let open = held.filter(|(shard, ..)| hands.has_opened(*shard));
         let shards = open.map(|(shard, epoch, ..)| {
-            let progress = Progress {
-                epoch: *epoch,
-                applied: hands.given.applied,
-                hot_bytes: 0,
-                hot_bytes_limit: None,
-                stopped: None,
-            };
+            let progress = progress(*epoch, hands.given.applied);
             (*shard, progress)
         });
         WorkerHeartbeat {

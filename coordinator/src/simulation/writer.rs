@@ -5,10 +5,7 @@ use std::time::Duration;
 use rand::RngExt;
 use tagma_core::{
     LogIndex,
-    catalog::{
-        Batch, BatchRequest, Command, ObjectRef, Outcome, PeopleList, ProducerId, RequestId,
-        RuleCounts,
-    },
+    catalog::{Batch, BatchRequest, Command, ObjectRef, Outcome, ProducerId, RequestId},
 };
 use tokio::time::sleep;
 
@@ -16,6 +13,7 @@ use super::{client::Client, history::Acknowledged};
 use crate::{
     proposal::{propose, propose_accepted},
     service::Context,
+    testing::empty_batch,
 };
 
 /// Writes until the run signals the end of writes.
@@ -80,26 +78,12 @@ async fn take(context: Context, request: BatchRequest) -> Option<LogIndex> {
 
 /// A batch of one request.
 fn batch(chain: u64, request: BatchRequest) -> Batch {
+    let object = ObjectRef {
+        key: format!("journal/{chain}"),
+        bytes: 1,
+    };
     Batch {
-        chain,
-        object: ObjectRef {
-            key: format!("journal/{chain}"),
-            bytes: 1,
-        },
-        nonce: [0; 16],
-        sections: Vec::new(),
-        identity: None,
-        created: Vec::new(),
-        decided: PeopleList::default(),
-        rules: RuleCounts::default(),
         requests: vec![request],
-        tables: Vec::new(),
-        positions: Vec::new(),
-        counts: Vec::new(),
-        replays: Vec::new(),
-        changes_rows: false,
-        suppressed: Vec::new(),
-        copies: Vec::new(),
-        guests: Vec::new(),
+        ..empty_batch(chain, object)
     }
 }

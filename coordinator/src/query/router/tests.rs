@@ -26,8 +26,7 @@ use crate::{
         calls::{EncodedScan, MemberParts, MembersCall, PersonSets, SqlPartCall, SqlRows},
         people_of,
     },
-    served::Progress,
-    testing::Alone,
+    testing::{Alone, progress},
 };
 
 /// How a fake worker responds to calls.
@@ -332,13 +331,7 @@ impl World {
         let served = Arc::new(Served::new());
         for worker in workers {
             let open = shards.iter().map(|shard| {
-                let progress = Progress {
-                    epoch: ShardEpoch(1),
-                    applied: LogIndex(5),
-                    hot_bytes: 0,
-                    hot_bytes_limit: None,
-                    stopped: None,
-                };
+                let progress = progress(ShardEpoch(1), LogIndex(5));
                 (*shard, progress)
             });
             served.report(worker, false, open, &node.raft.catalog());

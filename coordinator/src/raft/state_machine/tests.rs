@@ -2,20 +2,15 @@
 
 use std::sync::Arc;
 
-use tagma_core::catalog::{Catalog, Command, CreateCluster, Entry, Outcome};
+use tagma_core::catalog::{Catalog, Command, Entry, Outcome};
 use tagma_core::{LogIndex, Term};
 
 use super::feed::CAPACITY;
 use super::{AppliedEntry, FeedEvent, Position, Published};
+use crate::testing::new_cluster;
 
 fn entry() -> Entry {
-    let create = CreateCluster {
-        cluster_id: "c".into(),
-        shard_count: 1,
-        key_fingerprint: String::new(),
-        zone: "UTC".into(),
-        is_zone_chosen: false,
-    };
+    let create = new_cluster("c", 1);
     Entry {
         stamp: 1,
         request: None,

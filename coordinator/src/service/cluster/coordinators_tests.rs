@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use tagma_core::{
-    LogIndex, Term,
-    catalog::{CreateCluster, Entry},
-};
+use tagma_core::{LogIndex, Term, catalog::Entry};
 
 use super::*;
 use crate::raft::Introduction;
+use crate::testing::new_cluster;
 
 fn application(node: u64, address: &str, incarnation: u64) -> JoinApplication {
     JoinApplication {
@@ -40,13 +38,7 @@ fn member(node: u64, address: &str, incarnation: u64) -> MemberState {
 }
 
 fn catalog(commands: Vec<Command>) -> Catalog {
-    let create = Command::CreateCluster(CreateCluster {
-        cluster_id: "c".to_owned(),
-        shard_count: 1,
-        key_fingerprint: String::new(),
-        zone: "UTC".to_owned(),
-        is_zone_chosen: false,
-    });
+    let create = Command::CreateCluster(new_cluster("c", 1));
     let mut catalog = Catalog::default();
     for (index, command) in (1..).zip([create].into_iter().chain(commands)) {
         let entry = Entry {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::future::{pending, ready};
-use tagma_core::catalog::{Command, CreateCluster, Expected, FEATURE_LEVEL, RecordChange};
+use tagma_core::catalog::{Command, Expected, FEATURE_LEVEL, RecordChange};
 use tokio::{
     sync::mpsc,
     task::{JoinSet, yield_now},
@@ -21,7 +21,7 @@ use crate::{
     raft::TestCluster,
     service::{LeaderService, jobs::JobStatus},
     simulation::Furniture,
-    testing::Alone,
+    testing::{Alone, new_cluster},
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -223,13 +223,7 @@ async fn a_shutdown_cancels_passes_except_uninterrupted_ones() {
 #[tokio::test]
 async fn a_former_leaders_job_cannot_commit_even_if_its_node_leads_again() {
     let cluster = TestCluster::started().await;
-    let create = Command::CreateCluster(CreateCluster {
-        cluster_id: "test".to_owned(),
-        shard_count: 1,
-        key_fingerprint: String::new(),
-        zone: "UTC".to_owned(),
-        is_zone_chosen: false,
-    });
+    let create = Command::CreateCluster(new_cluster("test", 1));
     let (first, _) = cluster.leader().await;
     let created = propose_accepted(&cluster.nodes[&first], create, None).await;
     created.expect("committed");

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tagma_core::catalog::{Catalog, Command, CreateCluster, Entry, FEATURE_LEVEL, Outcome};
+use tagma_core::catalog::{Catalog, Command, Entry, FEATURE_LEVEL, Outcome};
 use tagma_core::{LogIndex, Term};
 use tempfile::TempDir;
 use tokio::sync::watch;
@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use crate::raft::network::direct::Switch;
 use crate::raft::node::{Applied, Leadership, ProposeError, RaftNode};
 use crate::raft::settings::RaftSettings;
+use crate::testing::new_cluster;
 
 /// The timeout of every wait. A test that reaches it has failed.
 pub(super) const LONG: Duration = Duration::from_secs(60);
@@ -163,13 +164,7 @@ pub(super) fn entry(command: Command) -> Entry {
 
 /// The entry that creates a cluster.
 pub(super) fn create() -> Entry {
-    let create = CreateCluster {
-        cluster_id: "test".into(),
-        shard_count: 4,
-        key_fingerprint: String::new(),
-        zone: "UTC".into(),
-        is_zone_chosen: false,
-    };
+    let create = new_cluster("test", 4);
     entry(Command::CreateCluster(create))
 }
 
