@@ -71,13 +71,11 @@ fn golden_bytes_of_a_batch_without_and_with_positions() {
 #[test]
 fn golden_bytes_of_letters_that_expire_without_and_with_a_decision() {
     let entry = |expired| {
-        entry_at(
-            7,
-            Command::ExpireLetters {
-                kept_us: 9,
-                expired,
-            },
-        )
+        let command = Command::ExpireLetters {
+            kept_us: 9,
+            expired,
+        };
+        entry_at(7, command)
     };
     let early: &[u8] = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\
         \x81\xadExpireLetters\x81\xa7kept_us\x09";
@@ -167,13 +165,11 @@ fn golden_bytes_of_coordinators() {
 
 #[test]
 fn golden_bytes_of_a_tag_that_is_deleted() {
-    let entry = entry_at(
-        7,
-        Command::DeleteTag {
-            name: name("t"),
-            checked: LogIndex(5),
-        },
-    );
+    let command = Command::DeleteTag {
+        name: name("t"),
+        checked: LogIndex(5),
+    };
+    let entry = entry_at(7, command);
     let golden: &[u8] = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\
         \x81\xa9DeleteTag\x82\xa4name\xa1t\xa7checked\x05";
     assert_eq!(codec::encode_entry(&entry), golden);

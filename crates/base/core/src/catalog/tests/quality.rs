@@ -136,15 +136,13 @@ fn the_last_ten_loads_of_a_table_are_kept() {
 #[test]
 fn golden_bytes_of_a_load_that_is_closed_without_and_with_a_profile() {
     let entry = |profile: Option<FileProfile>| {
-        entry_at(
-            7,
-            Command::CloseLoad {
-                producer: ProducerId(1),
-                epoch: 2,
-                sequences: 3,
-                profile: profile.map(Box::new),
-            },
-        )
+        let command = Command::CloseLoad {
+            producer: ProducerId(1),
+            epoch: 2,
+            sequences: 3,
+            profile: profile.map(Box::new),
+        };
+        entry_at(7, command)
     };
     let start = b"\x01\x83\xa5stamp\x07\xa7request\xc0\xa7command\x81\xa9CloseLoad";
     let plain = b"\xa8producer\x01\xa5epoch\x02\xa9sequences\x03";
