@@ -74,7 +74,10 @@ async fn each_kind_is_deleted_once_with_its_permission_and_its_revision() -> Res
         for _attempt in 0..2 {
             admin.delete(kind, "old", revision, kind).await?;
         }
-        rejection(Code::NotFound, admin.delete(kind, "old", 0, "").await);
+        rejection(
+            Code::NotFound,
+            admin.delete(kind, "old", 0, "another").await,
+        );
     }
     let records = store
         .admin

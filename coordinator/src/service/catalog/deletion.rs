@@ -123,10 +123,10 @@ async fn delete_view(
     deletion: &DocumentDeletion,
 ) -> Result<LogIndex> {
     let name = definition.name.clone();
-    let missing = || Error::new(ErrorKind::NotFound, Message::unknown("view", &name));
     let view = context.view().await;
-    if context.hides_saved_view(&view, &definition) {
-        return Err(missing());
+    if !view.whole().views.contains_key(&name) || context.hides_saved_view(&view, &definition) {
+        let message = Message::unknown("view", &name);
+        return Err(Error::new(ErrorKind::NotFound, message));
     }
     context.require_own(view.whole(), &definition)?;
     context.tile_access(&view).await?.authorize_removal(&name)?;
@@ -137,11 +137,7 @@ async fn delete_view(
     };
     context.reaches(documents.level()).await;
     let request = deletion.request.clone().unwrap_or_else(random_request);
-    let (index, changes) = context.sequencer.define(documents, request).await?;
-    if changes.is_empty() {
-        return Err(missing());
-    }
-    Ok(index)
+    Ok(context.sequencer.define(documents, request).await?.0)
 }
 
 /// Deletes a document that is stored as a catalog record.

@@ -84,7 +84,7 @@ pub(crate) async fn run(
     }
     let documents = list(args.kind, connection).await?;
     match &args.name {
-        Some(name) => print(find(&documents, args.kind, name)?, &documents, console),
+        Some(name) => print(&documents, args.kind, name, console),
         None => print_all(&documents, args.kind, console),
     }
 }
@@ -205,16 +205,25 @@ fn print_all(documents: &[Document], kind: Kind, console: &mut Console) -> Resul
     console.grid(&grid)
 }
 
-/// Prints a document after those of `all` that its tiles show.
-fn print(document: &Document, all: &[Document], console: &mut Console) -> Result<(), Failure> {
+/// Prints one of `all`, after the views that its tiles show.
+fn print(all: &[Document], kind: Kind, name: &str, console: &mut Console) -> Result<(), Failure> {
+    let document = find(all, kind, name)?;
     let keys = keys(document);
     let tiles = keys.get("tiles").and_then(Value::as_array);
     let pinned = tiles.into_iter().flatten();
     let pinned = pinned.filter_map(|tile| all.iter().find(|one| tile["view"] == one.name));
     let mut yaml = String::from_iter(pinned.map(|view| format!("{}---\n", view.yaml)));
     if document.yaml.is_empty() {
-        let converted = serde_saphyr::to_string(&keys);
-        yaml += &converted.map_err(|error| Failure::internal("cannot write YAML", error))?;
+        // The key with the name comes first, as in a file that a person writes.
+        let own_key = kind.document();
+        let (first, rest): (Map<_, _>, Map<_, _>) = keys
+            .clone()
+            .into_iter()
+            .partition(|(key, _)| *key == own_key);
+        for part in [first, rest] {
+            let converted = serde_saphyr::to_string(&part);
+            yaml += &converted.map_err(|error| Failure::internal("cannot write YAML", error))?;
+        }
     } else {
         yaml += &document.yaml;
     }
