@@ -19,6 +19,9 @@ use super::views::{WithScopes, table_alias};
 use super::walk::{Node, Step, walk_query};
 use crate::session::SCHEMA;
 
+const QUERY_STARTS: [K; 5] = [K::SELECT, K::WITH, K::FROM, K::VALUES, K::TABLE];
+const BEFORE_NEW_TABLE: [K; 5] = [K::CREATE, K::REPLACE, K::TEMPORARY, K::TEMP, K::EXTERNAL];
+
 #[derive(Default)]
 struct Script {
     /// The database of the last `USE`, or empty.
@@ -68,6 +71,8 @@ fn standard_tokens(parser: &mut Parser) -> Result<Vec<TokenWithSpan>, ParserErro
                 parser.advance_token();
             }
             tokens.push(keyword("CREATE"));
+        } else if is_one_of(previous, &BEFORE_NEW_TABLE) && parser.peek_keyword(K::TABLE) {
+            tokens.extend(table_head(parser)?);
         } else if is_opening && (is_by(parser, K::DISTRIBUTE) || is_by(parser, K::CLUSTER)) {
             tokens.extend(["PARTITION", "BY"].map(keyword));
         } else if is_by(parser, K::DISTRIBUTE) {
@@ -92,6 +97,28 @@ fn standard_tokens(parser: &mut Parser) -> Result<Vec<TokenWithSpan>, ParserErro
     Ok(tokens)
 }
 
+/// The tokens of `TABLE name`. Skips how the table is stored, up to its query if it has one.
+fn table_head(parser: &mut Parser) -> Result<Vec<TokenWithSpan>, ParserError> {
+    let start = parser.index();
+    parser.advance_token();
+    let _ = parser.parse_keywords(&[K::IF, K::NOT, K::EXISTS]);
+    parser.parse_object_name(false)?;
+    let head = Vec::from_iter((start..parser.index()).map(|at| parser.token_at(at).clone()));
+    while !matches!(parser.peek_token_ref().token, Token::SemiColon | Token::EOF) {
+        let next = &parser.peek_nth_token_ref(1).token;
+        let is_query = *next == Token::LParen || is_one_of(next, &QUERY_STARTS);
+        if (is_query && parser.peek_keyword(K::AS)) || parser.peek_keyword(K::SELECT) {
+            break;
+        }
+        parser.advance_token();
+    }
+    Ok(head)
+}
+
+fn is_one_of(token: &Token, keywords: &[K]) -> bool {
+    matches!(token, Token::Word(word) if keywords.contains(&word.keyword))
+}
+
 /// Consumes `keyword BY`, if it comes next.
 fn is_by(parser: &mut Parser, keyword: K) -> bool {
     parser.parse_keywords(&[keyword, K::BY])
@@ -109,12 +136,12 @@ impl Script {
                 let columns = view.columns.into_iter().map(|column| column.name).collect();
                 self.define(&view.name, view.temporary, columns, view.query)?;
             }
-            Statement::CreateTable(table) if table.query.is_some() && table.columns.is_empty() => {
+            Statement::CreateTable(table) if table.query.is_some() => {
                 let query = table.query.expect("checked by the arm");
                 self.define(&table.name, false, Vec::new(), query)?;
             }
             // Declares or caches a table that Tagma has, or the one that the script writes.
-            Statement::CreateTable(table) if table.query.is_none() && !table.temporary => {}
+            Statement::CreateTable(table) if !table.temporary => {}
             Statement::Drop {
                 object_type: ObjectType::Table | ObjectType::View,
                 ref names,
