@@ -97,9 +97,7 @@ impl ConversionPlanner {
                 }
             }
             Expr::Case(case) => self.case(case, schema)?,
-            Expr::ScalarFunction(call) => {
-                self.promote(call.args.iter_mut().collect(), Number, schema)?;
-            }
+            Expr::ScalarFunction(f) => self.promote(f.args.iter_mut().collect(), Number, schema)?,
             _ => {}
         }
         Ok(())
@@ -124,11 +122,13 @@ impl ConversionPlanner {
     /// Makes all `values` text if one is, except where literals only spell values of the family
     /// `kept`: tags of that kind rely on it.
     fn promote(&self, values: Vec<&mut Expr>, kept: Family, schema: &DFSchema) -> Result<()> {
+        let print = |literal: Expr| literal.human_display().to_string();
+        let read = |text: &str| typed(text, kept, self.zone).map(print);
         let mut has_text = false;
         let mut is_kept = true;
         for value in &values {
             let own = family_of(value, schema)?;
-            let spells = |text| typed(text, kept, self.zone).is_ok();
+            let spells = |text: &str| read(text).is_ok_and(|printed| printed == text);
             has_text |= own == Text;
             is_kept &= own == kept || own == Null || literal_text(value).is_some_and(spells);
         }
