@@ -243,6 +243,13 @@ pub struct Column {
     pub column_type: ColumnType,
 }
 
+impl Column {
+    /// A column of this name and type.
+    pub fn new(name: Name, column_type: ColumnType) -> Self {
+        Self { name, column_type }
+    }
+}
+
 /// A declared table.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TableSchema {
