@@ -265,6 +265,7 @@ impl Connection {
         let (start, deadline) = (Instant::now(), Instant::now() + limit);
         let mut pauses = Pauses::default();
         let mut tls_failures = 0;
+        let mut unavailable: Option<(String, RemoteError)> = None;
         loop {
             let (target, channel) = self.endpoints.current()?;
             let mut message = Request::new(request.clone());
@@ -287,19 +288,22 @@ impl Connection {
                 continue;
             }
             let mut repeat = repeat;
+            // A retry that the deadline cuts short has the cause that the node last gave.
+            let earlier = unavailable.take().filter(|(node, _)| *node == target);
+            let timed_out = || earlier.map_or_else(|| silence(&target, limit), |(_, error)| error);
             let error = match answer {
                 Ok(Ok(response)) => {
                     self.answered.store(true, Ordering::Relaxed);
                     return Ok(response.into_inner());
                 }
-                Ok(Err(status)) if is_deadline(&status) => silence(&target, limit),
+                Ok(Err(status)) if is_deadline(&status) => timed_out(),
                 Ok(Err(status)) => {
                     if was_refused(&status) {
                         repeat = Repeat::Freely;
                     }
                     self.understood(&target, &status)
                 }
-                Err(_) => silence(&target, limit),
+                Err(_) => timed_out(),
             };
             let pause = match reaction(&error, repeat) {
                 Reaction::GiveUp => return Err(error),
@@ -323,6 +327,9 @@ impl Connection {
                 || (!self.has_answered() && again >= start + FIRST_CONTACT)
             {
                 return Err(error);
+            }
+            if error.kind == ErrorKind::Unavailable && self.has_answered() {
+                unavailable = Some((target, error));
             }
             sleep_until(again).await;
         }
