@@ -3,12 +3,10 @@
 //! Owns the error type of the store and of the object frame ([`crate::object`]). Every variant
 //! names the object's key, or the store if it concerns no single object.
 
+use std::error::Error as StdError;
 use std::io;
 
-use tagma_core::{
-    ErrorKind,
-    error::{ServiceError, find_cause},
-};
+use tagma_core::{ErrorKind, error::ServiceError};
 
 /// Result of store and frame operations.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -175,7 +173,7 @@ fn access_kind(error: &object_store::Error) -> ErrorKind {
         E::InvalidPath { .. } | E::UnknownConfigurationKey { .. } => ErrorKind::Invalid,
         E::NotSupported { .. } | E::NotImplemented { .. } => ErrorKind::Incompatible,
         E::JoinError { .. } => ErrorKind::Internal,
-        other => find_cause::<io::Error>(other).map_or(ErrorKind::Unavailable, io_kind),
+        other => io_cause(other).map_or(ErrorKind::Unavailable, io_kind),
     }
 }
 
@@ -185,6 +183,18 @@ fn io_kind(error: &io::Error) -> ErrorKind {
         io::ErrorKind::NotADirectory | io::ErrorKind::InvalidFilename => ErrorKind::Invalid,
         _ => ErrorKind::Unavailable,
     }
+}
+
+/// The first `io::Error` among the causes of `error`.
+fn io_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a io::Error> {
+    let mut cause = Some(error);
+    while let Some(current) = cause {
+        if let Some(io) = current.downcast_ref::<io::Error>() {
+            return Some(io);
+        }
+        cause = current.source();
+    }
+    None
 }
 
 impl From<Error> for ServiceError {
