@@ -140,16 +140,9 @@ fn run(index: u64, spec: &TagJobSpec, tag_manifests: Vec<String>) -> RunTags {
 }
 
 fn leaf(slot: usize, value_type: ValueType, op: CompareOp, value: Value) -> Predicate {
-    let node = |kind, value_type| Box::new(Node { value_type, kind });
-    let right = value.value_type();
-    Predicate::Leaf(Node {
-        value_type: ValueType::Bool,
-        kind: NodeKind::Compare {
-            op,
-            left: node(NodeKind::Tag(slot), value_type),
-            right: node(NodeKind::Literal(value), right),
-        },
-    })
+    let left = Box::new(Node::tag(slot, value_type));
+    let right = Box::new(Node::literal(value));
+    Predicate::condition(NodeKind::Compare { op, left, right })
 }
 
 fn at_least(total: i128) -> Predicate {

@@ -1,7 +1,7 @@
 //! Keeps the matched orders of business events current (ADR 143).
 //!
-//! The leader compares an event again after its definition or its rows have changed. A load, an undo
-//! and an apply wait for that, and a job does it after other writes.
+//! The leader compares an event again after its definition or its rows have changed. A load, an
+//! undo and an apply wait for that, and a job does it after other writes.
 
 use std::{
     collections::BTreeMap,

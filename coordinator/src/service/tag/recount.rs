@@ -8,7 +8,6 @@ use tagma_core::{
     limits::TOP_VALUES_MAX,
     schema::{Name, TagKind},
     segment::{Node, NodeKind, Predicate, TagSlot},
-    value::ValueType,
 };
 
 use crate::{error::Result, lists::ListPeople, query::Question, service::Context};
@@ -102,10 +101,7 @@ impl<'a> Recount<'a> {
     fn question(&self, tag: &Name, kind: TagKind, people: Predicate) -> Question {
         let value = Box::new(Node::tag(0, kind.value_type()));
         let negated = true;
-        let mut set = Predicate::Leaf(Node {
-            value_type: ValueType::Bool,
-            kind: NodeKind::IsNull { value, negated },
-        });
+        let mut set = Predicate::condition(NodeKind::IsNull { value, negated });
         if people != Predicate::All {
             set = Predicate::And(vec![people, set]);
         }

@@ -88,19 +88,12 @@ fn literal(value: Value) -> Box<Node> {
     Box::new(Node::literal(value))
 }
 
-fn leaf(kind: NodeKind) -> Predicate {
-    Predicate::Leaf(Node {
-        value_type: ValueType::Bool,
-        kind,
-    })
-}
-
 fn is(slot: usize) -> Predicate {
     Predicate::Leaf(*tag(slot))
 }
 
 fn between(slot: usize, low: Value, high: Value) -> Predicate {
-    leaf(NodeKind::Between {
+    Predicate::condition(NodeKind::Between {
         value: tag(slot),
         low: literal(low),
         high: literal(high),
@@ -109,7 +102,7 @@ fn between(slot: usize, low: Value, high: Value) -> Predicate {
 }
 
 fn one_of(slot: usize, texts: impl Iterator<Item = String>) -> Predicate {
-    leaf(NodeKind::In {
+    Predicate::condition(NodeKind::In {
         value: tag(slot),
         list: texts.map(Value::Text).collect(),
         negated: false,
@@ -131,7 +124,7 @@ fn questions() -> Vec<(&'static str, Predicate)> {
             right: literal(Value::Int(1)),
         },
     });
-    let computed = leaf(NodeKind::Compare {
+    let computed = Predicate::condition(NodeKind::Compare {
         op: CompareOp::Gt,
         left: next_year,
         right: literal(Value::Int(30)),

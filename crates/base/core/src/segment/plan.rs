@@ -240,6 +240,14 @@ pub enum NodeKind {
     },
 }
 
+impl Predicate {
+    /// The people for whom a boolean operation is true.
+    pub fn condition(kind: NodeKind) -> Self {
+        let value_type = ValueType::Bool;
+        Self::Leaf(Node { value_type, kind })
+    }
+}
+
 impl Node {
     /// The value of the tag in a slot of the plan.
     pub fn tag(slot: usize, value_type: ValueType) -> Self {

@@ -3,7 +3,7 @@
 use crate::{
     schema::{Millionths, TagKind, TagTest},
     segment::{CompareOp, Node, NodeKind, Predicate},
-    value::{Value, ValueType},
+    value::Value,
 };
 
 /// The people who violate a test of the tag in slot 0 of the plan; `None` if the test is not about
@@ -13,7 +13,7 @@ pub fn offenders(test: &TagTest, kind: TagKind, others: &[String]) -> Option<Pre
     match test {
         TagTest::Range { min, max } => {
             let beyond = |op, end: &Value| {
-                leaf(NodeKind::Compare {
+                Predicate::condition(NodeKind::Compare {
                     op,
                     left: value(),
                     right: literal(end),
@@ -28,32 +28,27 @@ pub fn offenders(test: &TagTest, kind: TagKind, others: &[String]) -> Option<Pre
         }
         TagTest::Accepted(_) if kind == TagKind::Set => match others {
             [] => None,
-            texts => Some(leaf(NodeKind::Has {
+            texts => Some(Predicate::condition(NodeKind::Has {
                 value: value(),
                 texts: texts.to_vec(),
                 all: false,
             })),
         },
-        TagTest::Accepted(values) => Some(leaf(NodeKind::In {
+        TagTest::Accepted(values) => Some(Predicate::condition(NodeKind::In {
             value: value(),
             list: values.clone(),
             negated: true,
         })),
         // A minimum coverage is violated by the people without a value. A maximum has no specific
         // violators.
-        TagTest::Coverage { max, .. } if *max == Millionths::ALL => Some(leaf(NodeKind::IsNull {
-            value: value(),
-            negated: false,
-        })),
+        TagTest::Coverage { max, .. } if *max == Millionths::ALL => {
+            Some(Predicate::condition(NodeKind::IsNull {
+                value: value(),
+                negated: false,
+            }))
+        }
         TagTest::Coverage { .. } | TagTest::Rows { .. } | TagTest::Drift { .. } => None,
     }
-}
-
-fn leaf(kind: NodeKind) -> Predicate {
-    Predicate::Leaf(Node {
-        value_type: ValueType::Bool,
-        kind,
-    })
 }
 
 fn literal(value: &Value) -> Box<Node> {

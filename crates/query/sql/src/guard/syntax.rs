@@ -5,11 +5,21 @@ use std::mem::replace;
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{
     BinaryOperator, CaseWhen, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList,
-    FunctionArguments, Ident, ObjectName, ObjectNamePart, Value,
+    FunctionArguments, Ident, ObjectName, ObjectNamePart, Query, Value,
 };
+use sqlparser::parser::Parser;
 
-use super::error::Error;
+use super::dialect::TagmaDialect;
+use super::error::{self, Error};
 use super::walk::{Node, Step, walk_expr};
+
+/// Parses a query that Tagma has written.
+pub(super) fn own_query(sql: &str) -> Result<Box<Query>, Error> {
+    let dialect = TagmaDialect::default();
+    let parser = Parser::new(&dialect).try_with_sql(sql);
+    let query = parser.and_then(|mut parser| parser.parse_query());
+    query.map_err(error::syntax)
+}
 
 pub(super) fn binary(left: Expr, op: BinaryOperator, right: Expr) -> Expr {
     Expr::BinaryOp {

@@ -10,12 +10,10 @@ use sqlparser::ast::{
     BinaryOperator, Cte, Expr, Ident, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr,
     TableFactor, TableWithJoins, Value, WildcardAdditionalOptions,
 };
-use sqlparser::parser::Parser;
 
-use super::dialect::TagmaDialect;
-use super::error::{self, Error, place_of, refused};
+use super::error::{Error, place_of, refused};
 use super::grouping::position_of;
-use super::syntax::{binary, case_when, column_names, column_of, normalized, take};
+use super::syntax::{binary, case_when, column_names, column_of, normalized, own_query, take};
 use super::walk::{Node, Step, walk_query};
 use crate::session::postgres::Mark;
 
@@ -282,7 +280,7 @@ impl Namer<'_> {
         if self.probes > PROBES_MAX {
             return None;
         }
-        let mut query = parsed("WITH c AS (SELECT 1) SELECT 1").ok()?;
+        let mut query = own_query("WITH c AS (SELECT 1) SELECT 1").ok()?;
         let ctes = self.scopes.iter().flat_map(|scope| &scope.rewritten);
         query.with.as_mut()?.cte_tables = ctes.cloned().collect();
         if let SetExpr::Select(own) = query.body.as_mut() {
@@ -380,7 +378,7 @@ fn is_output_key(key: &Expr) -> bool {
 
 /// Replaces `body` with `SELECT names FROM (body)`.
 fn select_from(body: &mut SetExpr, names: &[String]) -> Result<(), Error> {
-    let mut outer = parsed("SELECT 1 FROM (SELECT 1)")?;
+    let mut outer = own_query("SELECT 1 FROM (SELECT 1)")?;
     if let SetExpr::Select(select) = outer.body.as_mut()
         && let [from] = select.from.as_mut_slice()
         && let TableFactor::Derived { subquery, .. } = &mut from.relation
@@ -391,13 +389,6 @@ fn select_from(body: &mut SetExpr, names: &[String]) -> Result<(), Error> {
     }
     *body = *outer.body;
     Ok(())
-}
-
-pub(super) fn parsed(sql: &str) -> Result<Box<Query>, Error> {
-    let dialect = TagmaDialect::default();
-    let parser = Parser::new(&dialect).try_with_sql(sql);
-    let query = parser.and_then(|mut parser| parser.parse_query());
-    query.map_err(error::syntax)
 }
 
 pub(super) fn quoted(name: &str) -> Ident {

@@ -11,8 +11,8 @@ use sqlparser::ast::{
 };
 
 use super::error::{Error, place_of, refused};
-use super::syntax::{binary, boolean, call, column_of, normalized};
-use super::unique_names::{ColumnProbe, Item, Namer, each_query, parsed, quoted};
+use super::syntax::{binary, boolean, call, column_of, normalized, own_query};
+use super::unique_names::{ColumnProbe, Item, Namer, each_query, quoted};
 use super::walk::{Node, Step, walk_expr, walk_query};
 
 /// Which side of a join supplies a merged column.
@@ -318,7 +318,7 @@ impl<'a, 'p> UsingResolver<'a, 'p> {
             );
             names.sort();
             names.dedup();
-            let query = parsed(&format!("SELECT 1 FROM (SELECT {})", names.join(", "))).ok()?;
+            let query = own_query(&format!("SELECT 1 FROM (SELECT {})", names.join(", "))).ok()?;
             let from = &query.body.as_select()?.from;
             let kept = self.namer.expand(from, SelectItem::Wildcard(options))?;
             items.retain(|item| position(&kept, &item.name).is_some());

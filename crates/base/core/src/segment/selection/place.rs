@@ -112,7 +112,7 @@ impl Order {
     /// The people who have a sort key.
     pub(super) fn placed(&self) -> Predicate {
         match self {
-            Self::Greatest(value) => condition(NodeKind::IsNull {
+            Self::Greatest(value) => Predicate::condition(NodeKind::IsNull {
                 value: Box::new(value.clone()),
                 negated: true,
             }),
@@ -167,19 +167,12 @@ fn compared(value: &Node, op: CompareOp, key: i128) -> Predicate {
     let Some(constant) = constant else {
         return Predicate::Nothing;
     };
-    condition(NodeKind::Compare {
+    Predicate::condition(NodeKind::Compare {
         op,
         left: Box::new(value.clone()),
         right: Box::new(Node {
             value_type: value.value_type,
             kind: NodeKind::Literal(constant),
         }),
-    })
-}
-
-fn condition(kind: NodeKind) -> Predicate {
-    Predicate::Leaf(Node {
-        value_type: ValueType::Bool,
-        kind,
     })
 }

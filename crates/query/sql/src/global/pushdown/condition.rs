@@ -12,7 +12,7 @@ use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
 use tagma_core::id::PeopleList;
 use tagma_core::schema::TagKind;
 use tagma_core::segment::{CompareOp, Node, NodeKind, Predicate};
-use tagma_core::{OneId, Value, ValueType};
+use tagma_core::{OneId, Value};
 
 use super::rows::{Operand, PeopleRows};
 
@@ -144,7 +144,7 @@ impl Translator<'_> {
         };
         list.sort_unstable();
         list.dedup();
-        Some(leaf(NodeKind::In {
+        Some(Predicate::condition(NodeKind::In {
             value: tag_node(slot, kind),
             list,
             negated,
@@ -155,7 +155,7 @@ impl Translator<'_> {
         let (value, kind) = self.tag(&like.expr)?;
         let (pattern, negated) = (plain_pattern(like)?, like.negated == truth);
         match kind {
-            TagKind::Category => Some(leaf(NodeKind::Like {
+            TagKind::Category => Some(Predicate::condition(NodeKind::Like {
                 value,
                 pattern: pattern.to_owned(),
                 negated,
@@ -170,7 +170,7 @@ impl Translator<'_> {
                     value: value.clone(),
                     start,
                 };
-                Some(negated_if(negated, value, leaf(prefix)))
+                Some(negated_if(negated, value, Predicate::condition(prefix)))
             }
             _ => None,
         }
@@ -197,7 +197,7 @@ impl Translator<'_> {
             texts,
             all,
         };
-        Some(negated_if(!truth, value, leaf(has)))
+        Some(negated_if(!truth, value, Predicate::condition(has)))
     }
 }
 
@@ -256,14 +256,9 @@ fn tag_node(slot: usize, kind: TagKind) -> Box<Node> {
     Box::new(Node::tag(slot, kind.value_type()))
 }
 
-fn leaf(kind: NodeKind) -> Predicate {
-    let value_type = ValueType::Bool;
-    Predicate::Leaf(Node { value_type, kind })
-}
-
 fn compare(left: Box<Node>, op: CompareOp, value: Value) -> Predicate {
     let right = Box::new(Node::literal(value));
-    leaf(NodeKind::Compare { op, left, right })
+    Predicate::condition(NodeKind::Compare { op, left, right })
 }
 
 fn compare_oneid(op: CompareOp, oneid: i64) -> Option<Predicate> {
@@ -282,7 +277,7 @@ fn compare_oneid(op: CompareOp, oneid: i64) -> Option<Predicate> {
 }
 
 fn is_null(value: Box<Node>, negated: bool) -> Predicate {
-    leaf(NodeKind::IsNull { value, negated })
+    Predicate::condition(NodeKind::IsNull { value, negated })
 }
 
 fn complement(people: Predicate) -> Predicate {

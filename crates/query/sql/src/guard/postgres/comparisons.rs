@@ -6,10 +6,10 @@ use sqlparser::ast::{BinaryOperator as Op, Expr, Ident, Query, SetExpr, TableFac
 
 use super::expressions::{bare, braced_elements, operation};
 use super::query::Translator;
-use super::views::{derived, own_query};
+use super::views::derived;
 use crate::guard::error::{Error, place_of, refused};
 use crate::guard::operators::negated_if;
-use crate::guard::syntax::{binary, boolean, take};
+use crate::guard::syntax::{binary, boolean, own_query, take};
 
 /// Bounds the depth of the comparison of two row values.
 const ROW_VALUES_MAX: usize = 16;

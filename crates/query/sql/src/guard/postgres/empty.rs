@@ -13,10 +13,10 @@ use sqlparser::ast::{
 };
 
 use super::names::{item_name, numbered};
-use super::views::{derived, own_query, view_of};
+use super::views::{derived, view_of};
 use crate::guard::error::Error;
 use crate::guard::syntax::{
-    boolean, call, column_of, normalized, null, number, plain_name, string, take,
+    boolean, call, column_of, normalized, null, number, own_query, plain_name, string, take,
 };
 use crate::guard::walk::{Node, Step, walk_expr, walk_query};
 use crate::session::SCHEMA;

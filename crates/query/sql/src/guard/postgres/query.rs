@@ -17,13 +17,15 @@ use super::references;
 use super::rows::{Relation, relations, source_sql};
 use super::session::Settings;
 use super::types::{CHAR_OID, OID_OID, type_oid};
-use super::views::{derived, own_query, view_of};
+use super::views::{derived, view_of};
 use crate::guard::dialect::parse_postgres;
 use crate::guard::error::{self, Error};
 use crate::guard::grouping::check_distinct_keys;
 use crate::guard::metadata::TableList;
 use crate::guard::rewrite::{Rewriter, limit_depth};
-use crate::guard::syntax::{argument, call, column_of, number, plain_name, positional, take};
+use crate::guard::syntax::{
+    argument, call, column_of, number, own_query, plain_name, positional, take,
+};
 use crate::guard::tables;
 use crate::guard::walk::{Node, Step, walk_query};
 use crate::session::postgres::UNION_ALIAS;

@@ -5,9 +5,9 @@ use sqlparser::ast::{Expr, Ident, ObjectName, Query, SelectItem, SetExpr, TableF
 
 use super::query::Translator;
 use super::rows::{Relation, comment_case};
-use super::views::{own_query, view_of};
+use super::views::view_of;
 use crate::guard::error::{Error, place_of, refused};
-use crate::guard::syntax::{arguments, column_of, plain_name, string, take};
+use crate::guard::syntax::{arguments, column_of, own_query, plain_name, string, take};
 use crate::guard::walk::{Node, Step, walk_query};
 
 /// The columns of `pg_type` that hold the name of a function.

@@ -4,10 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use sqlparser::ast::{Ident, ObjectNamePart, Query, TableAlias, TableFactor};
-use sqlparser::parser::Parser;
 
-use crate::guard::dialect::TagmaDialect;
-use crate::guard::error::{self, Error};
 use crate::guard::syntax::normalized;
 use crate::session::CATALOG;
 
@@ -72,14 +69,6 @@ impl View {
         }
         items.join(", ")
     }
-}
-
-/// Parses a query that Tagma has written.
-pub(super) fn own_query(sql: &str) -> Result<Box<Query>, Error> {
-    let dialect = TagmaDialect::default();
-    let parser = Parser::new(&dialect).try_with_sql(sql);
-    let query = parser.and_then(|mut parser| parser.parse_query());
-    query.map_err(error::syntax)
 }
 
 pub(super) fn derived(subquery: Box<Query>, alias: Option<TableAlias>) -> TableFactor {
