@@ -109,6 +109,13 @@ fn tag(text: &str, kind: TagKind, sql: &str) -> TagDefinition {
 const TOTAL: &str = "SELECT oneid, CAST(sum(amount) AS BIGINT) AS value FROM orders GROUP BY oneid";
 const LAST: &str = "SELECT oneid, max(what) AS value FROM orders GROUP BY oneid";
 
+fn total_and_last() -> Vec<TagDefinition> {
+    vec![
+        tag("total", TagKind::Int, TOTAL),
+        tag("last", TagKind::Category, LAST),
+    ]
+}
+
 fn spec(tags: Vec<TagDefinition>, published: Vec<TagSlot>) -> TagJobSpec {
     TagJobSpec {
         tags,
@@ -174,15 +181,20 @@ fn read(index: u64, predicates: Vec<Predicate>, manifest: &str) -> Read {
 
 /// Runs the tags `total` and `last` at an index, publishes them, and returns the manifest's key.
 async fn published(world: &World, worker: &WorkerHandle, index: u64) -> String {
-    let tags = vec![
-        tag("total", TagKind::Int, TOTAL),
-        tag("last", TagKind::Category, LAST),
-    ];
+    let tags = total_and_last();
     let run = run(index, &spec(tags, Vec::new()), Vec::new());
     let pack = worker.service().run_tags(run).await.expect("runs");
     world
         .publish(&pack, &[TagKind::Int, TagKind::Category])
         .await
+}
+
+/// A started worker, and the manifest of the tags that it has computed at `index`.
+async fn with_tags_at(index: u64) -> (World, WorkerHandle, String) {
+    let world = World::new();
+    let worker = world.started().await;
+    let manifest = published(&world, &worker, index).await;
+    (world, worker, manifest)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -202,10 +214,7 @@ async fn limits_that_never_rest_are_refused() {
 async fn tags_are_computed_at_the_index_asked_for() {
     let world = World::new();
     let worker = world.started().await;
-    let tags = vec![
-        tag("total", TagKind::Int, TOTAL),
-        tag("last", TagKind::Category, LAST),
-    ];
+    let tags = total_and_last();
     let spec = spec(tags, Vec::new());
     let pack = worker
         .service()
@@ -240,9 +249,7 @@ async fn tags_are_computed_at_the_index_asked_for() {
 
 #[tokio::test]
 async fn a_tag_may_read_people_and_their_published_tags() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (_world, worker, manifest) = with_tags_at(20).await;
     let sql = "SELECT oneid, total > 6 AS value FROM people";
     let slots = vec![slot("total", TagKind::Int), slot("last", TagKind::Category)];
     let spec = spec(vec![tag("big", TagKind::Bool, sql)], slots);
@@ -302,9 +309,7 @@ async fn a_tag_reads_what_its_own_run_has_computed() {
 
 #[tokio::test]
 async fn counts_are_cumulative_and_name_unknown_values() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (_world, worker, manifest) = with_tags_at(20).await;
     let service = worker.service();
     let steps = vec![Predicate::All, at_least(4), last_is("pay"), last_is("bye")];
     let counts = service
@@ -401,9 +406,7 @@ async fn members(worker: &WorkerHandle, manifest: &str, after: Option<OneId>) ->
 
 #[tokio::test]
 async fn answers_are_the_same_before_and_after_flush_and_restart() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (world, worker, manifest) = with_tags_at(20).await;
     let id = |ordinal| OneId::new(shard_id(1), ordinal);
     let person = |ordinal, total, phones: &[&str]| {
         let phones = phones.iter().map(|phone| (*phone).to_owned()).collect();
@@ -471,9 +474,7 @@ async fn answers_are_the_same_before_and_after_flush_and_restart() {
 
 #[tokio::test]
 async fn one_person_is_answered_leaf_by_leaf_over_the_wire() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (_world, worker, manifest) = with_tags_at(20).await;
     let mut client = ShardServiceClient::new(in_process(shard_service(&worker)));
     let asked = read(20, vec![at_least(4), last_is("pay")], &manifest);
     let request = |ordinal, epoch| pb::PersonRequest {
@@ -517,9 +518,7 @@ async fn one_person_is_answered_leaf_by_leaf_over_the_wire() {
 
 #[tokio::test]
 async fn several_people_are_answered_at_once_in_their_order() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (_world, worker, manifest) = with_tags_at(20).await;
     let id = |ordinal| OneId::new(shard_id(1), ordinal);
     let asked = || read(20, vec![at_least(4), last_is("pay")], &manifest);
     let people = [id(4), id(1), id(9), id(3)];
@@ -754,9 +753,7 @@ async fn a_shard_stands_still_before_an_unreadable_entry_and_says_so() {
 
 #[tokio::test]
 async fn a_damaged_pack_is_named_and_never_counted() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (world, worker, manifest) = with_tags_at(20).await;
     worker.shutdown().await;
     let packs = world
         .store

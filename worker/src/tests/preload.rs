@@ -10,9 +10,7 @@ use crate::tasks::preload_tags;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tags_are_preloaded_in_order_until_the_cache_is_half_full() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (world, worker, manifest) = with_tags_at(20).await;
     let used = ["missing", "last", "total"].map(|tag| (name(tag), manifest.clone()));
     let cache = |bytes| {
         let threads = Arc::clone(&worker.service().threads);

@@ -199,10 +199,7 @@ async fn baselines_and_rankings_follow_the_people_of_the_index() {
 async fn a_point_read_verifies_its_own_pages_and_reads_no_others() {
     let world = large_world();
     let worker = world.started().await;
-    let tags = vec![
-        tag("total", TagKind::Int, TOTAL),
-        tag("last", TagKind::Category, LAST),
-    ];
+    let tags = total_and_last();
     let run = run(20, &spec(tags, Vec::new()), Vec::new());
     let pack = worker.service().run_tags(run).await.expect("runs");
     let kinds = [TagKind::Int, TagKind::Category];
@@ -270,9 +267,7 @@ async fn an_erasure_reaches_older_indexes_baselines_and_a_stream_under_way() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_purge_drops_the_cached_sections() {
-    let world = World::new();
-    let worker = world.started().await;
-    let manifest = published(&world, &worker, 20).await;
+    let (world, worker, manifest) = with_tags_at(20).await;
     let tags = &worker.service().tags;
     let loaded = tags.section(&manifest, &name("last"), shard_id(1)).await;
     let section = Arc::downgrade(&loaded.expect("readable").expect("a section"));

@@ -43,6 +43,13 @@ pub(super) fn dealt(random: &mut StdRng, rows: &[Row]) -> (Vec<Row>, Vec<Vec<Row
     (hot, runs)
 }
 
+/// The rows as hot rows, as one run, and dealt out.
+fn layouts(random: &mut StdRng, rows: &[Row]) -> [(Vec<Row>, Vec<Vec<Row>>); 3] {
+    let hot = (rows.to_vec(), vec![]);
+    let one_run = (vec![], vec![rows.to_vec()]);
+    [hot, one_run, dealt(random, rows)]
+}
+
 fn world_of(kind: TableKind, index: u64, hot: &[Row], runs: &[Vec<Row>]) -> World {
     let mut world = World::new();
     let runs: Vec<&[Row]> = runs.iter().map(Vec::as_slice).collect();
@@ -69,12 +76,7 @@ fn sums_are_those_of_the_visible_rows_however_they_are_stored() {
                 *of_pay.entry(row.ordinal).or_default() += qty;
             }
         }
-        let (hot, runs) = dealt(&mut random, &rows);
-        for (hot, runs) in [
-            (rows.clone(), vec![]),
-            (vec![], vec![rows.clone()]),
-            (hot, runs),
-        ] {
+        for (hot, runs) in layouts(&mut random, &rows) {
             let world = world_of(TableKind::Events, index, &hot, &runs);
             let sums = world.ints("SELECT oneid, sum(qty) AS value FROM t GROUP BY oneid");
             assert_eq!(
@@ -181,12 +183,7 @@ fn attributes_hold_the_latest_value_that_is_not_null() {
             .into_iter()
             .map(|(o, (_, _, qty))| (o, qty))
             .collect();
-        let (hot, runs) = dealt(&mut random, &rows);
-        for (hot, runs) in [
-            (rows.clone(), vec![]),
-            (vec![], vec![rows.clone()]),
-            (hot, runs),
-        ] {
+        for (hot, runs) in layouts(&mut random, &rows) {
             let world = world_of(TableKind::Attributes, index, &hot, &runs);
             let values = world.ints("SELECT oneid, qty AS value FROM t");
             assert_eq!(values, expected, "seed {seed}, index {index}");
@@ -225,12 +222,7 @@ fn a_later_row_takes_attributes_away() {
                 None => {}
             }
         }
-        let (hot, runs) = dealt(&mut random, &rows);
-        for (hot, runs) in [
-            (rows.clone(), vec![]),
-            (vec![], vec![rows.clone()]),
-            (hot, runs),
-        ] {
+        for (hot, runs) in layouts(&mut random, &rows) {
             let mut schema = table("t", TableKind::Attributes);
             schema.columns[0].name = name("_clear");
             let runs: Vec<&[Row]> = runs.iter().map(Vec::as_slice).collect();
