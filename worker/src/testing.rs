@@ -40,10 +40,7 @@ pub(crate) fn name(text: &str) -> Name {
 
 /// `orders`: events with a time, an event name and an amount.
 pub(crate) fn orders() -> TableSchema {
-    let column = |text, column_type| Column {
-        name: name(text),
-        column_type,
-    };
+    let column = |text, column_type| Column::new(name(text), column_type);
     TableSchema {
         columns: vec![
             column("paid_at", ColumnType::Timestamp),
@@ -63,10 +60,8 @@ pub(crate) fn wide_orders() -> TableSchema {
         precision: 21,
         scale: 2,
     };
-    wide.columns.push(Column {
-        name: name("city"),
-        column_type: ColumnType::Text,
-    });
+    wide.columns
+        .push(Column::new(name("city"), ColumnType::Text));
     wide
 }
 

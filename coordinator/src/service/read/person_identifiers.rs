@@ -74,10 +74,9 @@ impl SqlSnapshot {
 
 fn schema(table: &str, columns: &[(&str, ColumnType)]) -> TableSchema {
     let name = |text: &str| Name::new(text).expect("a valid name");
-    let columns = columns.iter().map(|(column, column_type)| Column {
-        name: name(column),
-        column_type: *column_type,
-    });
+    let columns = columns
+        .iter()
+        .map(|(column, column_type)| Column::new(name(column), *column_type));
     TableSchema {
         name: name(table),
         columns: columns.collect(),

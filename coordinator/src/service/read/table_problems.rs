@@ -357,10 +357,9 @@ mod tests {
         let found = finding(Cause::Projects);
         let mut table = TableSchema::of_segment(&name("sales")).unwrap();
         assert!(!found.is_shown_in(&table));
-        table.columns.push(Column {
-            name: name("method"),
-            column_type: ColumnType::Text,
-        });
+        table
+            .columns
+            .push(Column::new(name("method"), ColumnType::Text));
         assert!(found.is_shown_in(&table));
     }
 }

@@ -76,10 +76,7 @@ pub(crate) fn row(ordinal: Ordinal, index: u64, event: &'static str) -> Row {
 
 /// `kind` with the columns of [`Row`], time `at`, event `event` in events tables.
 pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
-    let column = |n: &str, column_type| Column {
-        name: name(n),
-        column_type,
-    };
+    let column = |n: &str, column_type| Column::new(name(n), column_type);
     TableSchema {
         columns: vec![
             column("kind", ColumnType::Text),

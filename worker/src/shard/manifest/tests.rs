@@ -40,10 +40,7 @@ fn checkpoint() -> Checkpoint {
         links_removal: None,
     };
     let schema = TableSchema {
-        columns: vec![Column {
-            name: name("paid_at"),
-            column_type: ColumnType::Timestamp,
-        }],
+        columns: vec![Column::new(name("paid_at"), ColumnType::Timestamp)],
         time: Some(name("paid_at")),
         ..TableSchema::new(name("orders"), TableKind::Events)
     };

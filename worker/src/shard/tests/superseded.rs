@@ -31,10 +31,9 @@ fn table(kind: TableKind) -> TableSchema {
         (table.key, table.version) = (vec![name("what")], Some(name("paid_at")));
     }
     if kind == TableKind::Attributes {
-        table.columns.push(Column {
-            name: name(CLEAR_COLUMN),
-            column_type: ColumnType::Text,
-        });
+        table
+            .columns
+            .push(Column::new(name(CLEAR_COLUMN), ColumnType::Text));
     }
     table
 }

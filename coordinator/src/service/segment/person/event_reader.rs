@@ -122,10 +122,9 @@ impl<'a> EventReader<'a> {
         // hidden ones.
         for table in snapshot.tables.iter_mut().chain(&mut snapshot.derived) {
             if table.kind.is_of_people() {
-                table.columns.push(Column {
-                    name: name(SEQUENCE),
-                    column_type: ColumnType::Int,
-                });
+                table
+                    .columns
+                    .push(Column::new(name(SEQUENCE), ColumnType::Int));
             }
         }
         // Query one branch at a time: a `LIMIT` or a `UNION ALL` would add a sort by all columns.
@@ -171,10 +170,7 @@ pub(super) fn add_stored(
         let declared = branch.table.column(stored.as_str());
         let column_type = declared.map_or(ColumnType::Text, |declared| declared.column_type);
         branch.columns.insert(alias.clone(), column(stored));
-        columns.push(Column {
-            name: alias,
-            column_type,
-        });
+        columns.push(Column::new(alias, column_type));
     }
     start..columns.len()
 }

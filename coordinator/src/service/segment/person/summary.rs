@@ -170,10 +170,7 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
             .and_then(|table| currency_column(table, source));
         if let Some(stored) = currency.filter(|_| !branch.is_refund) {
             branch.columns.insert(name(CURRENCY), column(stored));
-            columns.push(Column {
-                name: name(CURRENCY),
-                column_type: ColumnType::Text,
-            });
+            columns.push(Column::new(name(CURRENCY), ColumnType::Text));
         }
         let key = branch.occurrence.clone();
         let key = add_stored(&mut branch, &mut columns, &key);

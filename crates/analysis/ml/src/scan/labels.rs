@@ -148,10 +148,7 @@ impl KeyReader {
     pub(super) fn table() -> TableSchema {
         let name = |text: &str| Name::new(text).expect("a valid name");
         TableSchema {
-            columns: vec![Column {
-                name: name("value"),
-                column_type: ColumnType::Text,
-            }],
+            columns: vec![Column::new(name("value"), ColumnType::Text)],
             ..TableSchema::new(name(IDENTITIES), TableKind::Events)
         }
     }

@@ -261,10 +261,9 @@ impl<'a> EventPart<'a> {
                 (OrderFacts::COUNTS, ColumnType::Bool),
                 (OrderFacts::AMOUNT, amount_type),
             ];
-            columns.extend(added.map(|(suffix, column_type)| Column {
-                name: fact.name(suffix),
-                column_type,
-            }));
+            columns.extend(
+                added.map(|(suffix, column_type)| Column::new(fact.name(suffix), column_type)),
+            );
         }
         let mut input = rows.clone();
         input.timezone.get_or_insert_with(|| self.zone.to_owned());

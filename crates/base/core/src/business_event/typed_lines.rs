@@ -73,12 +73,10 @@ impl TypedLines {
 
     /// The lines' columns as the joined table has them.
     pub(super) fn joined_columns(&self) -> impl Iterator<Item = Column> {
-        self.tables.own.source_columns().filter_map(|own| {
-            Some(Column {
-                name: joined_name(&own.name)?,
-                column_type: own.column_type,
-            })
-        })
+        self.tables
+            .own
+            .source_columns()
+            .filter_map(|own| Some(Column::new(joined_name(&own.name)?, own.column_type)))
     }
 
     /// The lines' lookups, with their columns renamed as in the joined table.

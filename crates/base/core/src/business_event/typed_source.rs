@@ -443,10 +443,7 @@ impl SourceTables {
                 name = Name::new(&format!("{name}_")).map_err(|_| unsupported(scalar))?;
             }
             names.insert(read.clone(), name.clone());
-            flat.columns.push(Column {
-                name,
-                column_type: *column_type,
-            });
+            flat.columns.push(Column::new(name, *column_type));
         }
         let query = Subquery {
             aggregate: Aggregate::Count,

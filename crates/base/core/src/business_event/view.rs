@@ -200,10 +200,12 @@ impl TypedEvent {
         if event.has_lines() && !event.has_property(IS_ADJUSTMENT) {
             columns.push(fixed_column(IS_ADJUSTMENT, ColumnType::Bool));
         }
-        columns.extend(event.properties().into_iter().map(|name| Column {
-            name: name.clone(),
-            column_type: self.property_types[name],
-        }));
+        columns.extend(
+            event
+                .properties()
+                .into_iter()
+                .map(|name| Column::new(name.clone(), self.property_types[name])),
+        );
         columns
     }
 
@@ -318,10 +320,7 @@ pub(super) fn bilingual(english: &str, chinese: &str) -> BTreeMap<String, String
 }
 
 pub(super) fn fixed_column(name: &str, column_type: ColumnType) -> Column {
-    Column {
-        name: fixed_name(name),
-        column_type,
-    }
+    Column::new(fixed_name(name), column_type)
 }
 
 /// The type that holds the values of both types; `None` if they differ and are not both exact

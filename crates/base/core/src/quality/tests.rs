@@ -250,10 +250,7 @@ fn shares_are_shown_as_neither_none_nor_all_unless_they_are() {
 fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
     let table = TableSchema {
         columns: (0..300)
-            .map(|number| Column {
-                name: name(&format!("c{number}")),
-                column_type: ColumnType::Int,
-            })
+            .map(|number| Column::new(name(&format!("c{number}")), ColumnType::Int))
             .collect(),
         identifiers: vec![(name("phone"), name("mobile"))],
         patterns: vec![(name("c1"), "x".to_owned())],

@@ -354,10 +354,9 @@ mod tests {
     }
 
     fn table(columns: &[(&str, ColumnType)]) -> TableSchema {
-        let columns = columns.iter().map(|(text, column_type)| Column {
-            name: name(text),
-            column_type: *column_type,
-        });
+        let columns = columns
+            .iter()
+            .map(|(text, column_type)| Column::new(name(text), *column_type));
         TableSchema {
             columns: columns.collect(),
             identifiers: vec![(name("phone"), name("mobile"))],

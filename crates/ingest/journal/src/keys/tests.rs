@@ -37,10 +37,7 @@ struct Row {
 
 fn table(scope: KeyScope, version: ColumnType) -> TableSchema {
     let name = |text| Name::new(text).expect("a name");
-    let column = |text, column_type| Column {
-        name: name(text),
-        column_type,
-    };
+    let column = |text, column_type| Column::new(name(text), column_type);
     TableSchema {
         kind: TableKind::Keyed,
         columns: vec![column("k", ColumnType::Int), column("v", version)],

@@ -11,10 +11,7 @@ fn name(text: &str) -> Name {
 }
 
 fn table() -> TableSchema {
-    let column = |text: &str, column_type| Column {
-        name: name(text),
-        column_type,
-    };
+    let column = |text: &str, column_type| Column::new(name(text), column_type);
     let money = ColumnType::Decimal {
         precision: 5,
         scale: 2,

@@ -13,10 +13,7 @@ fn name(text: &str) -> Name {
 }
 
 fn builder(ignores_unknown: bool) -> RowsBuilder {
-    let column = |text: &str, column_type| Column {
-        name: name(text),
-        column_type,
-    };
+    let column = |text: &str, column_type| Column::new(name(text), column_type);
     let table = TableSchema {
         columns: vec![
             column("paid_at", ColumnType::Timestamp),

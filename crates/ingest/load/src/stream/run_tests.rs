@@ -128,10 +128,7 @@ impl Bench {
 fn options() -> StreamOptions {
     let name = |text: &str| Name::new(text).expect("a name");
     let table = TableSchema {
-        columns: vec![Column {
-            name: name("n"),
-            column_type: ColumnType::Int,
-        }],
+        columns: vec![Column::new(name("n"), ColumnType::Int)],
         identifiers: vec![(name("crm_id"), name("who"))],
         ..TableSchema::new(name("visits"), TableKind::Events)
     };

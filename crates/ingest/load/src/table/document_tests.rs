@@ -16,10 +16,7 @@ fn trimmed() -> String {
 }
 
 fn table() -> TableSchema {
-    let column = |text: &str, column_type| Column {
-        name: name(text),
-        column_type,
-    };
+    let column = |text: &str, column_type| Column::new(name(text), column_type);
     let money = ColumnType::Decimal {
         precision: 18,
         scale: 2,
@@ -65,10 +62,10 @@ fn documents_are_read_back_as_they_were_meant() {
         kind: TableKind::Attributes,
         columns: [
             table().columns,
-            vec![Column {
-                name: Name::new("mobile").expect("a name"),
-                column_type: ColumnType::Text,
-            }],
+            vec![Column::new(
+                Name::new("mobile").expect("a name"),
+                ColumnType::Text,
+            )],
         ]
         .concat(),
         keep_ids: true,

@@ -183,10 +183,9 @@ mod tests {
 
     fn renames(stored: &[(&str, ColumnType)], new: &[(&str, ColumnType)]) -> Vec<String> {
         let name = |text: &str| Name::new(text).expect("a name");
-        let stored = stored.iter().map(|&(text, column_type)| Column {
-            name: name(text),
-            column_type,
-        });
+        let stored = stored
+            .iter()
+            .map(|&(text, column_type)| Column::new(name(text), column_type));
         let new = new.iter().map(|&(text, column_type)| RenameCandidate {
             name: name(text),
             column_type: Some(column_type),

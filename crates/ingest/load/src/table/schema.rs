@@ -57,17 +57,14 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
     let mut columns = infer_columns(options, scans, |name| !is_deletion_flag(options, name))?;
     require_typed(options, &columns)?;
     if options.null_clears {
-        columns.push(Column {
-            name: Name::new(CLEAR_COLUMN).expect("it is a name"),
-            column_type: ColumnType::Text,
-        });
+        columns.push(Column::new(
+            Name::new(CLEAR_COLUMN).expect("it is a name"),
+            ColumnType::Text,
+        ));
     }
     let row_key = next_file::row_key_name();
     if options.key.contains(&row_key) && columns.iter().all(|column| column.name != row_key) {
-        columns.push(Column {
-            name: row_key,
-            column_type: ColumnType::Text,
-        });
+        columns.push(Column::new(row_key, ColumnType::Text));
     }
     let link = Vec::from_iter(options.on.iter().map(|one| one.column.clone()));
     Ok(TableSchema {
@@ -446,12 +443,12 @@ fn require_time(scan: &Scan, column: &ScannedColumn) -> Result<(), LoadError> {
 
 /// Nothing is known about a column without values: text takes everything.
 fn stored(found: Found) -> Column {
-    Column {
-        name: found.name,
-        column_type: found
+    Column::new(
+        found.name,
+        found
             .guess
             .map_or(ColumnType::Text, |(guess, _)| guess.column_type),
-    }
+    )
 }
 
 #[cfg(test)]

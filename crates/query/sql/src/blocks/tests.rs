@@ -446,10 +446,7 @@ fn a_read_of_the_newest_arrivals_keeps_no_blocks() {
     let mut with_arrivals = history.shop.world.tables[1].clone();
     Arc::make_mut(&mut with_arrivals.schema)
         .columns
-        .push(Column {
-            name: name(SEQ),
-            column_type: ColumnType::Int,
-        });
+        .push(Column::new(name(SEQ), ColumnType::Int));
     let kept_bytes = |filters: &[Expr]| {
         let mut read = whole(&with_arrivals, &["state"]);
         read.filters = filters.to_vec();

@@ -162,10 +162,7 @@ fn labels(prefix: &str, numbers: impl Iterator<Item = Option<i64>>) -> ArrayRef 
 
 /// Its first column is its key.
 fn schema(table_name: &str, kind: TableKind, columns: &[(&str, ColumnType)]) -> TableSchema {
-    let column = |(own, column_type): &(&str, ColumnType)| Column {
-        name: name(own),
-        column_type: *column_type,
-    };
+    let column = |(own, column_type): &(&str, ColumnType)| Column::new(name(own), *column_type);
     let is_keyed = kind == TableKind::Keyed;
     TableSchema {
         columns: columns.iter().map(column).collect(),

@@ -59,10 +59,7 @@ fn seqs(ids: &[i64]) -> RowSet {
 }
 
 fn orders() -> TableSchema {
-    let column = |text: &str, column_type| Column {
-        name: name(text),
-        column_type,
-    };
+    let column = |text: &str, column_type| Column::new(name(text), column_type);
     TableSchema {
         columns: vec![
             column("id", ColumnType::Int),
@@ -346,10 +343,7 @@ fn a_child_of_an_erased_person_keeps_its_key_until_the_purge() {
     let rows = [row(0, erased, 1), row(1, erased, 1), row(2, WAITING, 2)];
     for version in [None, Some(name("revision"))] {
         let mut table = TableSchema { version, ..lines() };
-        let always_null = Column {
-            name: name("revision"),
-            column_type: ColumnType::Int,
-        };
+        let always_null = Column::new(name("revision"), ColumnType::Int);
         table.columns.insert(0, always_null);
         let mut world = World::new();
         let mut at = add(&mut world, &table, &rows);

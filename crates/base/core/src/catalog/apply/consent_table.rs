@@ -52,10 +52,7 @@ impl Catalog {
             number += 1;
             candidate = name(&format!("{NAME}_{number}"));
         }
-        let columns = COLUMNS.map(|(column, column_type)| Column {
-            name: name(column),
-            column_type,
-        });
+        let columns = COLUMNS.map(|(column, column_type)| Column::new(name(column), column_type));
         let schema = TableSchema {
             name: candidate.clone(),
             kind: TableKind::Keyed,

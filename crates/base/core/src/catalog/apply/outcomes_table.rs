@@ -54,10 +54,7 @@ impl Catalog {
 
     /// The schema that the outcomes table has, or would get now.
     pub fn outcomes_schema(&self) -> TableSchema {
-        let columns = COLUMNS.map(|(column, column_type)| Column {
-            name: name(column),
-            column_type,
-        });
+        let columns = COLUMNS.map(|(column, column_type)| Column::new(name(column), column_type));
         TableSchema {
             columns: columns.to_vec(),
             time: Some(name("ts")),

@@ -71,10 +71,7 @@ impl TagDefinition {
             ("note", ColumnType::Text),
         ];
         let sensitivity = columns.map(|(column, _)| (name(column), self.sensitivity));
-        let columns = columns.map(|(column, column_type)| Column {
-            name: name(column),
-            column_type,
-        });
+        let columns = columns.map(|(column, column_type)| Column::new(name(column), column_type));
         Some(TableSchema {
             columns: columns.to_vec(),
             time: Some(name("ts")),

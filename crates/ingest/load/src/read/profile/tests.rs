@@ -60,10 +60,9 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         columns: columns.into(),
         ..FilePlan::default()
     };
-    let stored = COLUMNS[1..].iter().map(|(text, column_type)| Column {
-        name: name(text),
-        column_type: *column_type,
-    });
+    let stored = COLUMNS[1..]
+        .iter()
+        .map(|(text, column_type)| Column::new(name(text), *column_type));
     let table = TableSchema {
         columns: stored.collect(),
         identifiers: vec![(name("mobile_number"), name("phone"))],

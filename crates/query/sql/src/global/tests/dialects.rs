@@ -54,10 +54,7 @@ fn schema() -> TableSchema {
         ColumnType::Timestamp,
     ];
     let columns = "id person g s j n amount price d ts".split(' ').zip(types);
-    let columns = columns.map(|(own, column_type)| Column {
-        name: name(own),
-        column_type,
-    });
+    let columns = columns.map(|(own, column_type)| Column::new(name(own), column_type));
     TableSchema {
         columns: columns.collect(),
         time: None,

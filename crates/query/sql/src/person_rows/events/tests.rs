@@ -492,10 +492,9 @@ fn adjustment_lines_are_apart_from_other_lines_without_a_value() {
     columns.push(Arc::new(BooleanArray::from(vec![false, false, true])));
     let lines = RecordBatch::try_new(Arc::new(Schema::new(fields)), columns);
     stored.hot = vec![lines.expect("the same types")];
-    Arc::make_mut(&mut stored.schema).columns.push(Column {
-        name: name("flag"),
-        column_type: ColumnType::Bool,
-    });
+    Arc::make_mut(&mut stored.schema)
+        .columns
+        .push(Column::new(name("flag"), ColumnType::Bool));
     let mut spec = spec(&world, ("TRUE", |_| true, "qty", "kind"));
     spec.adjustment = Some(spec.rows.sources[0].place(RowColumn {
         joined: false,

@@ -82,10 +82,9 @@ fn random_table(random: &mut StdRng, table_name: &str) -> (TableSchema, RecordBa
         ("narrow", decimal(9)),
         ("wide", decimal(24)),
     ];
-    table.columns.extend(more.map(|(own, column_type)| Column {
-        name: name(own),
-        column_type,
-    }));
+    table
+        .columns
+        .extend(more.map(|(own, column_type)| Column::new(name(own), column_type)));
     let rows = || 0..ROWS as i64;
     let ids = numbers(random).into_iter();
     let ids: BinaryArray = ids.map(|n| n.map(i64::to_be_bytes)).collect();

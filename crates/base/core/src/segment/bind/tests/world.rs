@@ -140,10 +140,9 @@ impl Scope for World {
 
     fn table(&self, wanted: &str) -> Option<TableSchema> {
         let (table, kind, columns) = TABLES.iter().find(|(known, ..)| *known == wanted)?;
-        let columns = columns.iter().map(|(column, column_type)| Column {
-            name: name(column),
-            column_type: *column_type,
-        });
+        let columns = columns
+            .iter()
+            .map(|(column, column_type)| Column::new(name(column), *column_type));
         let time = match *table {
             "events" | "abroad" => Some(name("at")),
             "orders" => Some(name("day")),
