@@ -126,7 +126,8 @@ impl Alone {
     }
 }
 
-async fn start(folder: &TempDir) -> RaftNode {
+/// Starts the only node of a cluster in `folder`, and waits until it is the leader.
+pub(crate) async fn start(folder: &TempDir) -> RaftNode {
     let members = BTreeMap::from([(1, "127.0.0.1:1".to_owned())]);
     let settings = RaftSettings::new("alone", 1, members, folder.path());
     let raft = RaftNode::start(settings).await.expect("starts");

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use parking_lot::Mutex;
 use tagma_core::catalog::{CreatedPeople, ManifestRef, codec};
-use tagma_core::job::{PackSection, TagInputs, TagManifest, TagManifestEntry};
+use tagma_core::job::{TagInputs, TagManifest, TagManifestEntry, TagSectionResult};
 use tagma_core::journal::{ErasedData, IDENTITIES, SectionParts, encode_section};
 use tagma_core::row_changes::RowSet;
 use tagma_core::schema::{Column, ColumnType, Name, TableKind, TableSchema, TagKind};
@@ -528,26 +528,33 @@ impl CoordinatorClient for FakeCoordinator {
 /// Publishes the pack of shard 1 as a coordinator does, and returns the manifest's key.
 pub(crate) async fn publish(store: &Store, pack: &Pack, kinds: &[TagKind]) -> String {
     let tags = pack.result.tags.iter().zip(kinds);
-    let tags = tags.map(|(tag, kind)| TagManifestEntry {
+    let tags = tags.map(|(tag, kind)| manifest_entry(pack, tag, *kind));
+    store_tag_manifest(store, tags.collect()).await
+}
+
+/// The entry of a tag in the pack of shard 1, without a recipe.
+pub(crate) fn manifest_entry(
+    pack: &Pack,
+    tag: &TagSectionResult,
+    kind: TagKind,
+) -> TagManifestEntry {
+    TagManifestEntry {
         name: tag.name.clone(),
-        kind: *kind,
+        kind,
         stats: tag.stats.clone(),
         population: pack.result.population,
         duration_ms: 1,
-        shards: vec![PackSection {
-            shard: shard_id(1),
-            pack: pack.key.clone(),
-            section: tag.section,
-            moments: tag.moments,
-        }],
+        shards: vec![tag.placed(shard_id(1), &pack.key)],
         live: tag.live.clone(),
         recipe: None,
         model: Vec::new(),
         inputs: TagInputs::default(),
-    });
-    let manifest = TagManifest {
-        tags: tags.collect(),
-    };
+    }
+}
+
+/// Stores a manifest of these tags, and returns its key.
+pub(crate) async fn store_tag_manifest(store: &Store, tags: Vec<TagManifestEntry>) -> String {
+    let manifest = TagManifest { tags };
     let nonce = Nonce::random();
     let object = encode_single(ObjectKind::TagManifest, nonce, &codec::encode(&manifest));
     let key = format!("tag/manifest-{nonce}");

@@ -2,26 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::catalog::{Command, Entry, Outcome};
+use tagma_core::catalog::{Command, Outcome};
 use tagma_core::{ErrorKind, LogIndex, Term};
 use tempfile::TempDir;
 
-use super::harness::{LONG, create, fill, names, open_producer, producers, until};
+use super::harness::{LONG, create, entry, fill, names, open_producer, producers, until};
 use crate::raft::node::{Leadership, ProposeError, RaftNode};
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::FeedEvent;
-
-async fn start(folder: &TempDir) -> RaftNode {
-    let members = BTreeMap::from([(1, "127.0.0.1:1".to_owned())]);
-    let settings = RaftSettings::new("alone", 1, members, folder.path());
-    let node = RaftNode::start(settings).await.expect("starts");
-    node.bootstrap().await.expect("bootstraps");
-    until(&mut node.leadership(), |now| {
-        now.is_leader && now.first_index_of_term.is_some()
-    })
-    .await;
-    node
-}
+use crate::testing::start;
 
 #[tokio::test]
 async fn what_is_acknowledged_is_there_after_a_restart() {
@@ -113,11 +102,7 @@ async fn proposals_that_cannot_be_are_refused() {
     assert_eq!((*bound_to, error.kind()), (other, ErrorKind::Conflict));
     let reason = "x".repeat(2 * 1024 * 1024);
     let command = Command::OpenProducer { name: reason };
-    let large = Entry {
-        stamp: 1,
-        request: None,
-        command,
-    };
+    let large = entry(command);
     let error = node.propose(&large, None).await.expect_err("refused");
     assert_eq!(error.kind(), ErrorKind::Invalid);
     assert_eq!(producers(&node.catalog()), Vec::<String>::new());

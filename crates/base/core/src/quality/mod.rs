@@ -16,7 +16,7 @@ pub use self::counts::{IdentifierCounts, LoadCounts};
 pub use self::drift::{Drift, DriftRule};
 pub use self::drift_rules::drift;
 pub use self::load::LoadQuality;
-pub use self::profile::{ColumnProfile, FileProfile};
+pub use self::profile::{ColumnProfile, FileProfile, profile_text};
 pub use self::reason::Reason;
 pub use self::share::Share;
 

@@ -171,7 +171,7 @@ impl ColumnProfile {
         self.top.truncate(PROFILE_TOP_MAX);
         let values = self.min.iter_mut().chain(&mut self.max);
         let values = values.chain(self.top.iter_mut().map(|(value, _)| value));
-        values.for_each(|value| *value = cut(value));
+        values.for_each(|value| *value = profile_text(value));
     }
 }
 
@@ -182,7 +182,7 @@ fn is_short_number(text: &str) -> bool {
 }
 
 /// Truncates a string to the profile's limit, ending it with `…` if it was longer.
-fn cut(text: &str) -> String {
+pub fn profile_text(text: &str) -> String {
     match text.char_indices().nth(PROFILE_VALUE_CHARS_MAX) {
         None => text.to_owned(),
         Some(_) => {

@@ -2,22 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tagma_core::catalog::{JobId, codec};
+use tagma_core::catalog::JobId;
 use tagma_core::document::{Document, parse_documents_with};
-use tagma_core::job::{
-    EARLIER_VERSION_PREFIX, RulePlan, ShardPlan, TagInputs, TagJobSpec, TagManifest,
-    TagManifestEntry,
-};
+use tagma_core::job::{EARLIER_VERSION_PREFIX, RulePlan, ShardPlan, TagJobSpec, TagManifestEntry};
 use tagma_core::live::{InputVersion, LiveRecipe, VersionKey};
 use tagma_core::schema::{Name, TableSchema, TagDefinition};
 use tagma_core::segment::{SavedSegment, Scope, TagSlot, bind_many};
 use tagma_core::{AsOf, LogIndex, ShardEpoch, TagVersion};
 use tagma_engine::section::SectionFormat;
-use tagma_store::{Nonce, ObjectKind, Store, encode_single};
+use tagma_store::Store;
 
 use super::history::tables;
 use crate::exec::{JobOf, Pack};
-use crate::testing::{name, shard_id};
+use crate::testing::{manifest_entry, name, store_tag_manifest};
 
 /// The only tag that is not live.
 pub(super) const STORED: &str = "stored";
@@ -281,24 +278,9 @@ pub(super) async fn store_manifest(
         let mut recipe = recipe(job, tag);
         recipe.iter_mut().for_each(spoil);
         TagManifestEntry {
-            name: tag.name.clone(),
-            kind: tag.kind,
-            stats: result.stats.clone(),
-            population: pack.result.population,
-            duration_ms: 1,
-            shards: vec![result.placed(shard_id(1), &pack.key)],
-            live: result.live.clone(),
             recipe: recipe.map(Box::new),
-            model: Vec::new(),
-            inputs: TagInputs::default(),
+            ..manifest_entry(pack, result, tag.kind)
         }
     });
-    let manifest = TagManifest {
-        tags: entries.collect(),
-    };
-    let nonce = Nonce::random();
-    let object = encode_single(ObjectKind::TagManifest, nonce, &codec::encode(&manifest));
-    let key = format!("tag/manifest-{nonce}");
-    store.create(&key, object, nonce).await.expect("stored");
-    key
+    store_tag_manifest(store, entries.collect()).await
 }

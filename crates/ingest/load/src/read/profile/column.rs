@@ -3,6 +3,7 @@
 use arrow::array::{Array, ArrayRef, AsArray};
 use tagma_core::{
     limits::{PROFILE_TOP_MAX, PROFILE_VALUE_CHARS_MAX},
+    quality::profile_text,
     schema::{ColumnType, Name, ValuePattern},
 };
 use tagma_proto::pb::ingest::v1::{ColumnProfile, FrequentValue};
@@ -118,7 +119,7 @@ impl ColumnProfiler {
                 let print = |value| Some(number::print(value, self.column_type));
                 (print(*min), print(*max))
             }
-            Bounds::Texts(Some((min, max))) => (Some(cut(min)), Some(cut(max))),
+            Bounds::Texts(Some((min, max))) => (Some(profile_text(min)), Some(profile_text(max))),
             Bounds::Numbers(None) | Bounds::Texts(None) | Bounds::Never => (None, None),
         };
         let top = match self.is_identifier {
@@ -128,7 +129,7 @@ impl ColumnProfiler {
         let top = top.into_iter().filter_map(|(kept, rows)| {
             let value = match kept {
                 Kept::Number(value) => number::print(*value, self.column_type),
-                Kept::Text(text) => cut(text),
+                Kept::Text(text) => profile_text(text),
                 Kept::Nothing => return None,
             };
             Some(FrequentValue { value, rows })
@@ -161,16 +162,6 @@ fn add_estimated(sketch: &mut Sketch, bounds: &mut (i128, i128), value: i128) {
 fn kept(text: &str) -> Kept {
     let end = text.char_indices().nth(PROFILE_VALUE_CHARS_MAX + 1);
     Kept::Text(text[..end.map_or(text.len(), |(end, _)| end)].into())
-}
-
-fn cut(text: &str) -> String {
-    match text.char_indices().nth(PROFILE_VALUE_CHARS_MAX) {
-        None => text.to_owned(),
-        Some(_) => {
-            let shown = text.chars().take(PROFILE_VALUE_CHARS_MAX - 1);
-            shown.chain(['…']).collect()
-        }
-    }
 }
 
 fn widen(bounds: &mut Option<(String, String)>, value: &str) {
