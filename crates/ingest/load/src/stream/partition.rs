@@ -125,7 +125,7 @@ impl<S: LogSource> Partition<S> {
         };
         self.follow_rewind(&mut running, bounds, None).await?;
         let topic_id = self.source.topic_id();
-        let gains_id = has_level && running.next.topic_id.is_none() && topic_id.is_some();
+        let gains_id = running.next.topic_id.is_none() && topic_id.is_some();
         running.next.enter(topic_id, None);
         // A start at the end, and the topic's ID, must count even if no message follows.
         if known && gains_id || !known && self.from == StartFrom::Latest {
