@@ -96,9 +96,12 @@ async fn pass(
     let catalog = context.catalog();
     let regrouped = guests::move_rows(context, &catalog).await;
     // The lines of a regrouped order follow it before it is read.
-    place_all(context, placement, finished).await?;
-    guests::finish(context, &catalog, &regrouped?).await?;
-    defined
+    let placed = place_all(context, placement, finished).await;
+    let mut regrouped = regrouped?;
+    let parents = families(&catalog);
+    regrouped.retain(|table| finished.contains_key(table) || !parents.contains_key(table));
+    guests::finish(context, &catalog, &regrouped).await?;
+    placed.and(defined)
 }
 
 /// The child tables that can need a round, by parent. An empty one needs it once rows' `_origin`

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use serde_json::json;
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, has_crash_points};
 
 use super::{
     check_later_purchase, import,
@@ -125,8 +125,8 @@ fn a_failed_correction_and_a_deletion_add_no_row() -> Result<()> {
 }
 
 #[test]
-fn a_correction_is_found_at_the_end_of_a_long_file() -> Result<()> {
-    let server = Server::start()?;
+fn a_correction_is_found_at_the_end_of_a_long_file_also_after_a_kill() -> Result<()> {
+    let mut server = Server::start()?;
     let good = till(1..21, "");
     let mut bad = good.clone();
     bad[1] = bad[1].replace("2.50", "two");
@@ -136,6 +136,9 @@ fn a_correction_is_found_at_the_end_of_a_long_file() -> Result<()> {
     late.push(good[1].clone());
     let late = till_export(&server, "late", "", &late)?;
     let load = ["load", &late, "--table=sales", "--append", "--yes"];
+    if has_crash_points()? {
+        server.crash_during("commit.after_propose", &load)?;
+    }
     server.client().ask(&load)?;
     let stored = rows(&server, "SELECT count(*) AS n FROM sales")?;
     assert_eq!(stored, json!([{"n": 20_240}]));

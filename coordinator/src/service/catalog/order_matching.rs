@@ -19,7 +19,7 @@ use tokio::{sync::Mutex, time::timeout};
 
 use super::definitions::CatalogService;
 use crate::{
-    error::Result,
+    error::{Error, Result},
     service::{
         Context,
         read::{
@@ -47,8 +47,9 @@ struct Comparison {
     sources: Vec<EventSource>,
     /// Their tables. A new `max_age` changes the rows without a write.
     tables: Vec<TableSchema>,
-    /// The index that it read, or why it failed.
-    index: Result<LogIndex>,
+    /// The index that it read.
+    index: LogIndex,
+    failure: Option<Error>,
     repeat_at: Instant,
 }
 
@@ -104,12 +105,12 @@ async fn match_events(context: &Context, awaited: Option<LogIndex>) -> Result<()
             continue;
         };
         let is_current = last.as_ref().is_some_and(|last| {
-            let is_paused = Instant::now() < last.repeat_at;
-            let has_rows = match (&last.index, awaited) {
-                (Ok(index), Some(awaited)) => last_write(&catalog, event).min(awaited) <= *index,
-                (Ok(index), None) => is_paused || last_write(&catalog, event) <= *index,
-                (Err(_), _) => is_paused,
-            };
+            let is_complete = last.failure.is_none() && last_write(&catalog, event) <= last.index;
+            let has_rows = is_complete
+                || match awaited {
+                    Some(awaited) => awaited <= last.index,
+                    None => Instant::now() < last.repeat_at,
+                };
             has_rows && last.sources == event.sources && last.tables == tables_of(&catalog, event)
         });
         if !is_current {
@@ -118,15 +119,13 @@ async fn match_events(context: &Context, awaited: Option<LogIndex>) -> Result<()
             *last = Some(Comparison {
                 sources: compared.as_ref().unwrap_or(&event.sources).clone(),
                 tables: tables_of(&catalog, event),
-                index: compared.map(|_| catalog.applied),
+                index: catalog.applied,
+                failure: compared.err(),
                 repeat_at: Instant::now() + started.elapsed() * PAUSE_FACTOR,
             });
         }
         // A failure is reported during its pause too. The other events are still compared.
-        if let Some(Comparison {
-            index: Err(error), ..
-        }) = &*last
-        {
+        if let Some(error) = last.as_ref().and_then(|last| last.failure.as_ref()) {
             outcome = Err(error.clone());
         }
     }

@@ -21,7 +21,10 @@ use crate::{
     service::{
         Context,
         identity::{erase::UndoDamage, merge_waiters::MergeWaiters},
-        read::{child_placement::children_placed_within, guest_grouping::ungrouped_after},
+        read::{
+            child_placement::children_placed_within,
+            guest_grouping::{GuestGrouping, ungrouped_after},
+        },
     },
 };
 
@@ -112,7 +115,9 @@ impl IngestService {
             let placed = children_placed_within(context, settled, SETTLING_STEP).await?;
             let catalog = context.catalog();
             let load = catalog.producers.get(&id).and_then(|one| one.load.as_ref());
-            let tables = Vec::from_iter(load.map(|load| &load.table));
+            let table = load.map(|load| &load.table);
+            let tables =
+                Vec::from_iter(table.filter(|one| GuestGrouping::is_outdated(&catalog, one)));
             let ungrouped = ungrouped_after(context, &tables, SETTLING_STEP).await;
             undone.settled = placed.filter(|_| ungrouped.is_none()).map(|_| settled);
         }

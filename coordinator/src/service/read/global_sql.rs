@@ -6,7 +6,7 @@ use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, ShardId,
-    business_event::{BusinessEvent, Definitions, Metric},
+    business_event::{BusinessEvent, Definitions, EventView, Metric},
     catalog::{Catalog, FEATURE_LEVEL},
     id::Owners,
     job::{SqlQuestion, SqlRowScope, Workload},
@@ -213,7 +213,12 @@ impl SqlSnapshot {
         let (planned, summary) = self.expanded(context, asked, &stop).await?;
         if self.reads_guests && self.within.is_none() {
             let events = self.events.iter();
-            let named = events.filter(|event| has_word(&planned.sql, event.name.as_str()));
+            let named = events.filter(|event| {
+                let name = event.name.as_str();
+                let mut views = summary.tables.iter();
+                views.any(|view| EventView::split(view.as_str()).0 == name)
+                    || (!summary.metrics.is_empty() && has_word(&planned.sql, name))
+            });
             let tables = Vec::from_iter(named.flat_map(BusinessEvent::tables));
             require_grouped_guests(context, &tables, self.index).await?;
         }

@@ -3,7 +3,10 @@
 //! Equal rows get their keys by their order in a file. In a file of corrections, the count starts
 //! after the equal rows that are stored, so that a row has the key that a whole export gives it.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use serde_json::{Map, Value};
 use tagma_cells::{ColumnBuilder, RowKeyInput};
@@ -54,6 +57,37 @@ struct FileRow {
     matches: Vec<usize>,
 }
 
+/// A row's text in each column; `None`: empty or invalid.
+type RowValues = Vec<Option<String>>;
+
+/// The positions of dead letters: by which of their columns are valid, and then by those values.
+struct DeadLetterIndex(HashMap<Vec<bool>, HashMap<Vec<String>, Vec<usize>>>);
+
+impl DeadLetterIndex {
+    fn new<'a>(dead_letters: impl Iterator<Item = &'a RowValues>) -> Self {
+        let mut index = Self(HashMap::new());
+        for (position, values) in dead_letters.enumerate() {
+            let is_valid = values.iter().map(Option::is_some).collect();
+            let valid = values.iter().flatten().cloned().collect();
+            let group = index.0.entry(is_valid).or_default();
+            group.entry(valid).or_default().push(position);
+        }
+        index
+    }
+
+    /// The dead letters whose valid values `row` has, ascending.
+    fn matches(&self, row: &RowValues) -> Vec<usize> {
+        let found = self.0.iter().filter_map(|(is_valid, group)| {
+            let compared = row.iter().zip(is_valid).filter(|(_, is_valid)| **is_valid);
+            let values: Option<Vec<String>> = compared.map(|(value, _)| value.clone()).collect();
+            group.get(&values?)
+        });
+        let mut positions = Vec::from_iter(found.flatten().copied());
+        positions.sort_unstable();
+        positions
+    }
+}
+
 impl std::fmt::Debug for Corrections {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str("Corrections")
@@ -96,6 +130,7 @@ impl Corrections {
         let rejected = Vec::from_iter(rejected);
         // Any row may correct these.
         let unknown = self.unread + self.dead_letters.len() - rejected.len();
+        let index = DeadLetterIndex::new(rejected.iter().map(|(_, valid)| valid));
         let mut rows = Vec::new();
         let mut rows_read = 0;
         // A row that is rejected again may be the attempt to correct one.
@@ -108,14 +143,10 @@ impl Corrections {
             {
                 let columns = chunk.read.columns.iter();
                 let values = Vec::from_iter(columns.map(|one| value_text(one.as_ref(), row)));
-                let matches = (0..rejected.len()).filter(|position| {
-                    let mut pairs = rejected[*position].1.iter().zip(&values);
-                    pairs.all(|(old, new)| old.is_none() || old == new)
-                });
                 rows.push(FileRow {
                     number: chunk.read.first_row + row as u64,
                     input: chunk.inputs[row],
-                    matches: matches.collect(),
+                    matches: index.matches(&values),
                 });
             }
             rows_read += chunk.read.rows;
@@ -177,7 +208,7 @@ pub(super) fn failed(failure: Failure) -> LoadError {
 }
 
 /// A dead letter's value in each column, as [`value_text`] writes it. `None`: empty or invalid.
-fn valid_values(row: &RejectedRow, columns: &[PlannedColumn]) -> Option<Vec<Option<String>>> {
+fn valid_values(row: &RejectedRow, columns: &[PlannedColumn]) -> Option<RowValues> {
     let mut cells: Map<String, Value> = serde_json::from_str(&row.original).ok()?;
     cells.remove(ROW_KEY_COLUMN);
     // A JSON row keeps its source's keys, and what cannot be compared would match any row.

@@ -58,7 +58,7 @@ impl Run<'_> {
     ) -> Result<Vec<(&'s Scanned, FilePlan)>, Failure> {
         let zone = target::zone(self.session.connection, table).await?;
         let secret = target::row_key_secret(self.session.connection, table).await?;
-        let corrections = self.corrections(table).await?;
+        let corrections = self.corrections(table, scanned).await?;
         let mut planned = Vec::new();
         for file in scanned {
             let plan = plan::plan(&file.scan, self.options, table, zone).and_then(|mut plan| {

@@ -231,6 +231,7 @@ impl Run<'_> {
     pub(super) async fn corrections(
         &self,
         table: &TableSchema,
+        files: &[Scanned],
     ) -> Result<Option<(Corrections, TableHistory)>, Failure> {
         if !self.options.appends || !self.options.finds_duplicates || !table.has_computed_key() {
             return Ok(None);
@@ -259,7 +260,9 @@ impl Run<'_> {
             kept = loads.map(|load| load.rejected as usize).sum();
         }
         let dead_letters = page.map(|page| page.letters).unwrap_or_default();
-        let last = history.loads.iter().max_by_key(|load| load.last_log_index);
+        let resumed = files.iter().find_map(|file| history.resumed(&file.scan));
+        let others = history.loads.iter().filter(|load| Some(*load) != resumed);
+        let last = others.max_by_key(|load| load.last_log_index);
         let last = last.filter(|_| self.is_one);
         let rejected_row = |one: StoredDeadLetter| RejectedRow {
             is_uncorrected: last.is_some_and(|load| load.first_log_index <= one.log_index),
