@@ -69,6 +69,11 @@ fn a_past_day_has_its_own_values_and_leaves_those_of_today() -> Result<()> {
         );
         assert_eq!(client.count("total = spent")?, 2);
     }
+    let number = second.replace('-', "");
+    let moved = client.ask(&["transitions", "level", "--to", &number])?;
+    assert_eq!(moved["from_version"].to_string(), first.replace('-', ""));
+    let moved = client.ask(&["transitions", "level", "--from", &number])?;
+    assert_eq!(moved["to_version"], 1);
     for (segment, sizes) in [("gold", [0, 1, 2]), ("buyers", [1, 1, 2])] {
         let trend = client.ask(&["trend", "segment", segment])?;
         let recorded = [0, 1, 2].map(|day| &trend["points"][day]["count"]);

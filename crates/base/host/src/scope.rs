@@ -3,7 +3,7 @@
 use tagma_core::{
     LogIndex, TagVersion,
     business_event::{BusinessEvent, Metric},
-    catalog::{Catalog, backfill_number},
+    catalog::Catalog,
     schema::{TableSchema, TagDefinition},
     segment::{SavedSegment, Scope, TagSlot, VersionChoice, VersionLookup},
 };
@@ -96,7 +96,7 @@ impl Scope for CatalogScope<'_> {
         let resolved = match (choice, past) {
             // The versions before a backfill are those of the days before it.
             (VersionChoice::Back(days), Some(past)) if past.is_backfill => {
-                Some(backfill_number(past.day.date - days as i32))
+                tag.map(|tag| tag.number_before(past.day, days, self.index))
             }
             _ => choice.resolve(newest.version),
         };

@@ -226,8 +226,8 @@ fn duplicate_finding(
             .is_some_and(|tag| !tag.status.is_published());
         let readers = graph.nodes[&NodeId::new("tag", name)].readers.len();
         let oldest = state
-            .versions
-            .front()
+            .versions_at(catalog.applied)
+            .next()
             .map_or(LogIndex::ZERO, |version| version.index);
         (is_deprecated, Reverse(readers), oldest, name.clone())
     };

@@ -186,8 +186,16 @@ impl<'a> VersionPair<'a> {
             })
         };
         let to = to.map_or_else(|| before(TagVersion(u64::MAX)), numbered)?;
+        let backfilled = to.past_day.filter(|past| past.is_backfill);
+        let from = from.or(backfilled.map(|past| state.number_before(past.day, 1, point.index())));
         let from = from.map_or_else(|| before(to.version), numbered)?;
-        if from.version >= to.version {
+        // The number of a backfill is its date, which other numbers cannot be compared with.
+        let is_ordered = if from.is_backfill() || to.is_backfill() {
+            from.as_of < to.as_of
+        } else {
+            from.version < to.version
+        };
+        if !is_ordered {
             let message = message!(
                 "versions_unordered",
                 "version {from} is not earlier than version {to}",

@@ -18,7 +18,7 @@ use crate::{
     message,
     schema::{Name, TagDefinition},
     segment::VersionChoice,
-    time::{local_date, local_midnight, print_date, zone},
+    time::{MICROS_PER_DAY, local_date, local_midnight, print_date, zone},
 };
 
 /// A day that has ended, in the cluster's time zone. The log has its bounds, so that replaying it
@@ -45,7 +45,7 @@ pub enum DayVersion {
 }
 
 /// The number of the backfill for a date: its digits, such as 20260131.
-pub fn backfill_number(date: i32) -> TagVersion {
+pub(super) fn backfill_number(date: i32) -> TagVersion {
     let digits = print_date(date).replace('-', "");
     TagVersion(digits.parse().unwrap_or_default())
 }
@@ -79,6 +79,19 @@ impl TagState {
     pub fn numbered(&self, number: TagVersion, index: LogIndex) -> Option<&Published> {
         let mut all = self.versions_at(index).chain(self.backfills_at(index));
         all.find(|one| one.version == number)
+    }
+
+    /// The number of the last version or backfill of the day that is `days` before `day`.
+    pub fn number_before(&self, day: PastDay, days: u64, index: LogIndex) -> TagVersion {
+        let date = day.date - days as i32;
+        let start = day.start.0 - days as i64 * MICROS_PER_DAY;
+        let is_of_day = |one: &&Published| match one.past_day {
+            Some(past) => past.day.date == date,
+            None => (start..start + MICROS_PER_DAY).contains(&one.as_of.0),
+        };
+        let all = self.versions_at(index).chain(self.backfills_at(index));
+        let last = all.filter(is_of_day).max_by_key(|one| one.index);
+        last.map_or_else(|| backfill_number(date), |one| one.version)
     }
 
     /// The version that queries read at `index`: the newest one, unless a day was selected.

@@ -73,6 +73,17 @@ fn an_earlier_day_replaces_only_itself() {
 }
 
 #[test]
+fn the_day_before_a_backfill_can_have_either_kind_of_version() {
+    let mut log = log_with_tag();
+    for date in [3, 9, 4, 5] {
+        run(&mut log, date, 1);
+    }
+    let (tag, index) = (&log.catalog.tags["t"], log.catalog.applied);
+    let numbers = [1, 2].map(|days| tag.number_before(day(5), days, index).0);
+    assert_eq!(numbers, [19_700_105, 1]);
+}
+
+#[test]
 fn the_last_backfills_of_the_latest_days_are_retained() {
     let mut log = log_with_tag();
     let keys = [9, 5, 6, 6, 4].map(|date| run(&mut log, date, 1));
