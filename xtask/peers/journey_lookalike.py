@@ -25,7 +25,7 @@ def in_category(category: str) -> str:
 
 
 def define(journey: Journey, documents: dict[str, dict[str, object]]) -> pd.DataFrame:
-    texts = (json.dumps({"tag": name} | keys) for name, keys in documents.items())
+    texts = (json.dumps({"tag": name, "refresh": "manual"} | keys) for name, keys in documents.items())
     journey.define("\n---\n".join(texts), list(documents))
     return journey.values(list(documents)).astype(float)
 

@@ -51,7 +51,7 @@ def recommended(journey: Journey, column: str) -> Lists:
     """Tagma's lists, computed as of the start of the held-out period."""
     name = f"next_{column}"
     form = f"{{table: purchases, column: {column}, top: {max(LENGTHS)}, separator: '|'}}"
-    journey.define(f"tag: {name}\nrecommend: {form}\n", [name], as_of=HELD_OUT)
+    journey.define(f"tag: {name}\nrefresh: manual\nrecommend: {form}\n", [name], as_of=HELD_OUT)
     return {str(who): text.split("|") for who, text in journey.values([name])[name].items()}
 
 

@@ -17,7 +17,9 @@ ZONE = "Asia/Shanghai"
 ZONE_OFFSET_SECONDS = 8 * 3_600
 DAY = 86_400
 EPOCH = datetime.date(1970, 1, 1)
-FIRST_DAY = (datetime.date(2024, 6, 11) - EPOCH).days
+# In the future, since a run for a past day does not set the clock of a live tag. The last night
+# must be before 2038, where the 32-bit times of the peers end.
+FIRST_DAY = (datetime.date(2030, 6, 11) - EPOCH).days
 HISTORY_DAYS = 730
 EXPORT_DAYS = 30
 # The exports that follow the first load, before any query.

@@ -34,6 +34,7 @@ sql: SELECT oneid, sum(amount) AS value FROM orders GROUP BY oneid
 ---
 tag: age_days
 display: {en: Age}
+refresh: manual
 kind: int
 sql: SELECT oneid, min(datediff(CAST(now() AS DATE), day)) AS value FROM orders GROUP BY oneid
 """

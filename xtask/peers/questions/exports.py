@@ -85,8 +85,8 @@ class Exports(Shop):
         return folder / "export"
 
     def _members(self) -> str:
-        joined = f"DATE '2019-01-01' + {uniform(1_980, 'joined')}::INTEGER"
-        born = f"DATE '1971-01-01' + ({uniform(6_500, 'born')} + {uniform(6_500, 'b2')})::INTEGER"
+        joined = f"DATE '2025-01-01' + {uniform(1_980, 'joined')}::INTEGER"
+        born = f"DATE '1977-01-01' + ({uniform(6_500, 'born')} + {uniform(6_500, 'b2')})::INTEGER"
         return (
             "SELECT printf('C%09d', i) AS member_id, "
             f"{sometimes(95, 'gender', drawn('gender'))} AS gender, "

@@ -251,7 +251,7 @@ class Draw:
             month = self.random.randint(1, 12)
             peers = f"birthday > 0 AND toMonth(toDate(birthday)) = {month}"
             return variants(f"month(birthday) = {month}", peers)
-        year = self.one(1980, 1990, 1995)
+        year = self.one(1986, 1996, 2001)
         start, end = datetime.date(year, 1, 1), datetime.date(year + 10, 1, 1)
         return self.spelled(
             f"year(birthday) BETWEEN {year} AND {year + 9}",
@@ -260,7 +260,7 @@ class Draw:
         )
 
     def _joined(self) -> str:
-        start = datetime.date(self.one(2021, 2023, 2024), 1, 1)
+        start = datetime.date(self.one(2027, 2029, 2030), 1, 1)
         return self.spelled(
             f"joined_on >= DATE '{start}'",
             f"year(joined_on) >= {start.year}",
