@@ -138,6 +138,22 @@ fn nested_types(server: &Server) -> Result<()> {
     assert_eq!(client.rows(&most_tea)?, json!([{"v": 100}]));
     let both = spark("sum(items[0].qty) + sum(items[0].price)");
     assert_eq!(client.rows(&both)?, json!([{"v": 40}]));
+    let tag = "tag: tea\nkind: int\nlive: true\ndialect: spark\n\
+               sql: SELECT oneid, sum(views['tea']) AS value FROM likes GROUP BY oneid";
+    write(server, "tea.yaml", tag.as_bytes())?;
+    client.ask(&[
+        "apply",
+        "-f",
+        &server.folder().join("tea.yaml").to_string_lossy(),
+    ])?;
+    client.run("tag run tea")?;
+    write(
+        server,
+        "new.csv",
+        b"id,views,items\na,\"{\"\"tea\"\":200}\",[]\n",
+    )?;
+    load(server, "new.csv", "likes", &[])?;
+    client.wait_for_count("tea = 209", 1)?;
     let as_json = spark("min(get_json_object(views, '$.tea'))");
     for query in [as_json.as_str(), "SELECT min(views['tea']) AS v FROM likes"] {
         assert_eq!(client.rows(query)?, json!([{"v": "100"}]));

@@ -5,19 +5,18 @@
 
 use std::collections::BTreeSet;
 use std::mem::replace;
+use std::sync::Arc;
 
-use datafusion::common::TableReference;
 use datafusion::execution::SessionState;
-use futures::FutureExt;
 use sqlparser::ast::{AccessExpr, Expr, Query, Select, Subscript, TableFactor, Value};
 use sqlparser::{dialect::GenericDialect, parser::Parser};
+use tagma_core::schema::TableSchema;
 use tagma_core::sql_text::{SqlDialect, quoted, string_literal};
 
 use crate::guard::syntax::{arguments, column_of, normalized, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
 use crate::guard::{Error, WithScopes};
 use crate::session::JsonUse;
-use crate::tables::ShardTable;
 
 /// Rewrites a query that has a SELECT of Spark SQL.
 pub(super) fn rewrite(state: &SessionState, query: &mut Query) -> Result<(), Error> {
@@ -86,9 +85,8 @@ fn typed_table(
         .as_ident()
         .filter(|_| !scopes.defines(name))?;
     let own = normalized(bare);
-    let tables = state.schema_for_ref(TableReference::bare(&*own)).ok()?;
-    let provider = tables.table(&own).now_or_never()?.ok()??;
-    let schema = provider.downcast_ref::<ShardTable>()?.definition();
+    let tables = state.config().get_extension::<Vec<Arc<TableSchema>>>()?;
+    let schema = tables.iter().find(|table| table.name.as_str() == own)?;
     let mut converted = Vec::new();
     for (column, nested) in &schema.nested_types {
         if columns.contains(column.as_str()) && schema.column(column.as_str()).is_some() {

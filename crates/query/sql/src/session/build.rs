@@ -149,6 +149,9 @@ fn session(
     spec: &SessionSpec,
     stop: &Stop,
 ) -> Result<SessionContext> {
+    // Planning reads the definitions here, because a caller may replace the tables.
+    let schemas = spec.tables.iter().map(|at| Arc::clone(&at.schema));
+    let config = config.with_extension(Arc::new(Vec::from_iter(schemas)));
     let zone = spec.zone;
     let allowance = Allowance {
         stop: stop.clone(),
