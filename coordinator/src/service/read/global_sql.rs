@@ -23,7 +23,7 @@ use tagma_sql::{
     global::{
         self, Answer, Question, ScanFallback, answer_columns, ask, parameter_types, table_columns,
     },
-    guard::ParameterType,
+    guard::{ParameterType, check_new_text},
     session::Stop,
 };
 
@@ -279,7 +279,14 @@ impl SqlSnapshot {
             planned.sql = declare_default_dialect(&planned.sql);
         }
         // The SQL parser needs the large stack of the SQL threads.
-        let analysis = async move { (summarize_request(&planned), planned) };
+        let may_meet_old_workers = self.is_user_sql && !has_new_meanings(level);
+        let analysis = async move {
+            let mut summary = summarize_request(&planned);
+            if may_meet_old_workers && summary.is_ok() {
+                summary = check_new_text(&planned.sql, false).map_err(Into::into).and(summary);
+            }
+            (summary, planned)
+        };
         let threads = context.sql.for_workload(self.workload);
         let analyzed = stop.within(threads.run(analysis)).await;
         let analyzed = analyzed.map_err(|late| failed(late.into()))?;
