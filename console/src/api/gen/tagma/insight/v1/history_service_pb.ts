@@ -220,8 +220,8 @@ export const TrendGroupSchema: GenMessage<TrendGroup> = /*@__PURE__*/
 export type RecordTrendsRequest = Message<"tagma.insight.v1.RecordTrendsRequest"> & {
   /**
    * Value of `now()`, in microseconds since the Unix epoch (UTC), within the last 400 days. The
-   * current data is recorded for the day that contains it. Today's figures are replaced; those of
-   * an earlier day are not. Absent: the current time.
+   * day that contains it is recorded: a past one from its tag versions and the rows up to this
+   * time, without replacing what was recorded on that day. Absent: the current time.
    *
    * @generated from field: optional int64 as_of_unix_us = 1;
    */

@@ -43,7 +43,8 @@ export type ReadAt = Message<"tagma.segment.v1.ReadAt"> & {
 
   /**
    * Value of `now()`, in microseconds since the Unix epoch (UTC). Absent: the commit time of
-   * `log_index` if that is set, otherwise the coordinator's current time.
+   * `log_index` if that is set, otherwise the coordinator's current time. On a past day, tags have
+   * their versions of that day.
    *
    * @generated from field: optional int64 as_of_unix_us = 2;
    */

@@ -357,7 +357,8 @@ export type RunRequest = Message<"tagma.tag.v1.RunRequest"> & {
 
   /**
    * Value of `now()` for the run, in microseconds since the Unix epoch (UTC). Absent: the time of
-   * the request.
+   * the request. A run for a past day reads the rows up to this time and the tags of that day, and
+   * replaces no version of a later day.
    *
    * @generated from field: optional int64 as_of_unix_us = 2;
    */
@@ -1024,7 +1025,8 @@ export type Version = Message<"tagma.tag.v1.Version"> & {
   tag: string;
 
   /**
-   * Version number, starting at 1.
+   * Version number, starting at 1. A backfill, which is for a past day and never current, has its
+   * date, such as 20260131.
    *
    * @generated from field: uint64 version = 2;
    */
@@ -1275,7 +1277,8 @@ export type ShowResponse = Message<"tagma.tag.v1.ShowResponse"> & {
   tag?: Tag | undefined;
 
   /**
-   * The retained versions, newest first. Empty: the tag has never been published.
+   * The retained versions, newest first, followed by the backfills. Empty: the tag has never been
+   * published.
    *
    * @generated from field: repeated tagma.tag.v1.Version versions = 2;
    */

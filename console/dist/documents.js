@@ -1,0 +1,1 @@
+import{i}from"./catalog_service_pb.js";import{s as t}from"./queries.js";function n(n,{name:r,revision:e}){return t(i.method.deleteDocument,{kind:n,name:r,revision:e})}export{n as t};
