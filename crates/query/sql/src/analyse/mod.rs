@@ -31,7 +31,7 @@ pub(crate) use self::live::live_query;
 pub use self::live::{LiveForm, NO_MOMENT};
 pub(crate) use self::local::rows_of;
 pub use self::query::{Reach, TagQuery};
-pub(crate) use self::query::{VALUE, check_type, check_written, describe, reach};
+pub(crate) use self::query::{VALUE, add_reads, check_type, check_written, describe, reach};
 pub(crate) use self::summary::summarize_query;
 pub use self::summary::{summarize, summarize_request, summarize_tag};
 pub(crate) use self::warnings::warnings;

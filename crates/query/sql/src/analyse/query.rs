@@ -107,41 +107,39 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
     let value_type = value.map_or(DataType::Null, |f| f.data_type().clone());
     check_type(kind, &value_type)?;
     check_times(plan)?;
-    let mut reads_tables = BTreeSet::new();
-    let mut reads_tags = BTreeSet::new();
-    let mut reads_columns = BTreeSet::new();
-    let walked = plan.apply_with_subqueries(|node| {
-        if let LogicalPlan::TableScan(scan) = node {
-            if scan.table_name.table() == PEOPLE {
-                let columns = scan
-                    .projected_schema
-                    .fields()
-                    .iter()
-                    .map(|f| f.name().clone());
-                reads_tags.extend(columns.filter(|name| name != ONEID));
-            } else {
-                let table = scan.table_name.table();
-                reads_tables.insert(table.to_owned());
-                // No filter is pushed down exactly, so filtered columns are projected too.
-                let columns = scan.projected_schema.fields().iter();
-                reads_columns.extend(columns.map(|f| (table.to_owned(), f.name().clone())));
-            }
-        }
-        Ok(TreeNodeRecursion::Continue)
-    });
-    walked.map_err(|e| not_local(&e.to_string()))?;
-    Ok(TagQuery {
+    let mut query = TagQuery {
         reach,
-        reads_tables,
-        reads_tags,
-        reads_columns,
+        reads_tables: BTreeSet::new(),
+        reads_tags: BTreeSet::new(),
+        reads_columns: BTreeSet::new(),
         scans: scan_bounds(plan).map_err(|e| not_local(&e.to_string()))?,
         // The optimizer has replaced the clock with constants.
         reads_clock: true,
         value_type,
         live: None,
         warnings: Vec::new(),
-    })
+    };
+    add_reads(&mut query, plan).map(|()| query)
+}
+
+/// Adds the tables, tags and columns that `plan` scans to `query`.
+pub(crate) fn add_reads(query: &mut TagQuery, plan: &LogicalPlan) -> Result<(), Error> {
+    let walked = plan.apply_with_subqueries(|node| {
+        if let LogicalPlan::TableScan(scan) = node {
+            let (table, fields) = (scan.table_name.table(), scan.projected_schema.fields());
+            let names = fields.iter().map(|field| field.name().clone());
+            if table == PEOPLE {
+                query.reads_tags.extend(names.filter(|name| name != ONEID));
+            } else {
+                query.reads_tables.insert(table.to_owned());
+                // No filter is pushed down exactly, so filtered columns are projected too.
+                let columns = names.map(|name| (table.to_owned(), name));
+                query.reads_columns.extend(columns);
+            }
+        }
+        Ok(TreeNodeRecursion::Continue)
+    });
+    walked.map(drop).map_err(|e| not_local(&e.to_string()))
 }
 
 /// Checks that values of type `found` can be those of a tag of this kind.

@@ -2,12 +2,12 @@
 
 use sqlparser::ast::{Expr, Query, Statement};
 use tagma_core::meanings::MeaningChange;
-use tagma_core::sql_text::{DEFAULT_DIALECT, SqlDialect};
+use tagma_core::sql_text::{DEFAULT_DIALECT, SqlDialect, declare_default_dialect};
 use tagma_core::sql_views::split_views;
 
 use super::error::{self, Error, Place, refused};
 use super::metadata::{self, TableList};
-use super::syntax::{arguments, is_placeholder, plain_name, string};
+use super::syntax::{arguments, is_placeholder, null, plain_name, string};
 use super::translate::{DialectChanges, portability_warnings, translate, translate_default};
 use super::variables::{self, InStrings, Today};
 use super::walk::{Node, Step, walk_query};
@@ -26,10 +26,14 @@ pub fn check_text(sql: &str) -> Result<(), Error> {
 /// Checks what only SQL that a user has just written must satisfy. A stored tag keeps its result.
 ///
 /// # Errors
-/// It has an unknown placeholder, or workers of version 0.5.0 would read it differently and
-/// `has_new_meanings` is false.
+/// It has an unknown placeholder or a date in a name, or workers of version 0.5.0 would read it
+/// differently and `has_new_meanings` is false.
 pub fn check_new_text(sql: &str, has_new_meanings: bool) -> Result<(), Error> {
     let has_dates = has_dates(sql, InStrings::AllBound)?;
+    if has_dates && without_literals(sql, Today::ANY) != without_literals(sql, Today::OTHER) {
+        let what = "a date variable in a name";
+        return Err(refused(what, Place::default(), "write a fixed name"));
+    }
     if has_new_meanings || !(has_dates || is_script(sql)) {
         return Ok(());
     }
@@ -39,6 +43,19 @@ pub fn check_new_text(sql: &str, has_new_meanings: bool) -> Result<(), Error> {
         Place::default(),
         instead,
     ))
+}
+
+/// The query with NULL for each literal. A string can also be a name, as in `t.'a_${yyyy}'`.
+fn without_literals(sql: &str, today: Today) -> Option<Box<Query>> {
+    let sql = declare_default_dialect(split_views(sql).1);
+    let mut query = parsed(&sql, today, &mut Vec::new()).ok()?.1;
+    let walked = walk_query(&mut query, &mut |step| {
+        if let Step::Leave(Node::Expr(literal @ (Expr::Value(_) | Expr::TypedString(_)))) = step {
+            *literal = null();
+        }
+        Ok(())
+    });
+    walked.ok().map(|()| query)
 }
 
 fn has_dates(sql: &str, in_strings: InStrings) -> Result<bool, Error> {

@@ -57,6 +57,8 @@ pub(crate) struct Today(i32);
 impl Today {
     /// For a query that is only analyzed. Its tables and columns are the same on every day.
     pub(super) const ANY: Self = Self(20_454);
+    /// Differs from [`Self::ANY`] in its year, month and day.
+    pub(super) const OTHER: Self = Self(20_854);
 
     /// The day of `as_of`. No session can be built for an instant that has none.
     pub(crate) fn at(as_of: AsOf, zone: Zone) -> Self {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use datafusion::common::{Column, DataFusionError};
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
+use datafusion::optimizer::Optimizer;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
 use tagma_core::schema::TableSchema;
@@ -13,8 +14,8 @@ use tagma_core::schema::TableSchema;
 use super::error::Error;
 use super::job::{TagPart, TagSpec};
 use crate::analyse::{
-    LiveForm, Reach, TagQuery, check_written, describe, live_query, reach, summarize_query,
-    warnings,
+    LiveForm, Reach, TagQuery, add_reads, check_written, describe, live_query, reach,
+    summarize_query, warnings,
 };
 use crate::arrow_types::ONEID;
 use crate::errors::kind_of;
@@ -131,16 +132,30 @@ async fn logical_plan(
     };
     let reach = reach.map_err(unfit)?;
     let warnings = warnings(&spec.sql, &written);
+    // Only the check of a definition allows every reach. Lineage uses its reads on all days.
+    let any_day = (reads_clock && widest == Reach::Everybody).then(|| unfolded(&context, &written));
     let (written, live) = part_of(written, spec, &session.tables)?;
     let optimised = optimised_in_order(&context, written, vec![ONEID.into()]);
     let optimised = optimised.map_err(|e| unplanned(spec, &e))?;
-    let query = TagQuery {
+    let mut query = TagQuery {
         reads_clock,
         live,
         warnings,
         ..describe(&optimised, spec.kind, reach).map_err(unfit)?
     };
+    add_reads(&mut query, any_day.as_ref().unwrap_or(&optimised)).map_err(unfit)?;
     Ok((context, optimised, query))
+}
+
+/// `written`, optimized without dropping the branches that only another day takes, or else as is.
+fn unfolded(context: &SessionContext, written: &LogicalPlan) -> LogicalPlan {
+    let state = context.state();
+    let mut rules = state.optimizers().to_vec();
+    rules.retain(|rule| !["simplify_expressions", "eliminate_limit"].contains(&rule.name()));
+    let (analyzer, optimizer) = (state.analyzer(), Optimizer::with_rules(rules));
+    let analyzed = analyzer.execute_and_check(written.clone(), state.config_options(), |_, _| {});
+    let pruned = analyzed.and_then(|plan| optimizer.optimize(plan, &state, |_, _| {}));
+    pruned.unwrap_or_else(|_| written.clone())
 }
 
 /// The plan of the part that is asked for, and how the tag follows its rows if that matters.

@@ -249,6 +249,8 @@ fn definitions_are_checked_without_data() {
     let query = check("SELECT p.oneid, p.ltv AS value FROM people p").expect("fits");
     assert_eq!(Vec::from_iter(&query.reads_tags), ["ltv"]);
     assert!(query.reads_tables.is_empty());
+    let later = check("SELECT oneid, ltv AS value FROM people WHERE year(today()) > 2000");
+    assert_eq!(Vec::from_iter(later.expect("fits").reads_tags), ["ltv"]);
     let error = check("SELECT oneid, ltvv AS value FROM people").expect_err("no such tag");
     assert!(error.to_string().contains("ltv"), "{error}");
     assert_eq!(error.kind(), ErrorKind::Invalid);
