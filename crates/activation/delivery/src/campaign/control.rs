@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tagma_core::{
     ErrorKind, Message,
-    catalog::{Creator, Expected, JOURNEYS_LEVEL, RecordChange},
+    catalog::{Creator, Expected, RecordChange},
     message,
     time::MICROS_PER_SECOND,
 };
@@ -220,8 +220,6 @@ impl Engine {
             _ => events::first_position(&*self.host, author, &spec).await?,
         };
         let (now, numbers) = (self.host.now(), Vec::from_iter(0..spec.steps.len()));
-        let has_versions = self.host.feature_level() >= JOURNEYS_LEVEL;
-        let version = has_versions.then(|| Version::new(1, now, &spec, &numbers));
         Ok(Run {
             id: format!("{}_{}", spec.name, now / MICROS_PER_SECOND),
             state: CampaignState::Running,
@@ -239,7 +237,7 @@ impl Engine {
             ended_at: None,
             is_expired: false,
             too_old: None,
-            versions: version.transpose()?.into_iter().collect(),
+            versions: vec![Version::new(1, now, &spec, &numbers)?],
             successors: Default::default(),
             is_moving: false,
             unmovable: None,

@@ -387,7 +387,6 @@ impl Runner {
         let mut changes = Changes::at(self.now());
         let assignments = self.assign_groups(&oneids(&people)).await?;
         let layers = &self.roster.layers;
-        let stores_draws = self.engine.host.feature_level() >= tagma_core::catalog::GUARDS_LEVEL;
         let mut new_layers = HashSet::new();
         let mut states = HashSet::new();
         for (newcomer, assignment) in people.into_iter().zip(assignments) {
@@ -406,9 +405,7 @@ impl Runner {
             if let Some(index) = newcomer.continues {
                 member.continue_from(&self.roster.members()[index]);
             }
-            if stores_draws {
-                member.draws = assignment.draws;
-            }
+            member.draws = assignment.draws;
             member.share_state(&mut states);
             let index = self.roster.members().len() + changes.members.len();
             changes.enter(index, member);

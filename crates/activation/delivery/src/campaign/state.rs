@@ -93,7 +93,7 @@ pub(crate) struct Run {
     /// Whether its members and deliveries have been deleted because of their age.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_expired: bool,
-    /// Oldest first. Empty: it was started below `JOURNEYS_LEVEL`, and has not been edited.
+    /// Oldest first. Empty: it was started below feature level 6, and has not been edited.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) versions: Vec<Version>,
     /// By the number of a step that an edit took out: the step of the current version that
@@ -207,7 +207,6 @@ struct StoredMember {
     layer: Box<str>,
     step: u16,
     phase: Phase,
-    /// Needs `GUARDS_LEVEL`.
     #[serde(default)]
     draws: Box<[OneId]>,
     #[serde(default = "first_version")]

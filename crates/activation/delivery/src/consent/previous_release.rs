@@ -10,10 +10,7 @@ use std::{
 
 use parking_lot::Mutex;
 use serde::{Serialize, de::DeserializeOwned};
-use tagma_core::{
-    OneId,
-    catalog::{CONSENT_LEVEL, SAFE_DEFAULTS_LEVEL},
-};
+use tagma_core::{OneId, catalog::SAFE_DEFAULTS_LEVEL};
 
 use super::{
     Choice, ConsentRules, Contact, Medium, Record, Statement, Subject,
@@ -135,11 +132,9 @@ impl Mirror {
                 continue;
             }
             // In this order, a crash cannot leave a STOP with the source of an earlier opt-out.
-            if host.feature_level() >= CONSENT_LEVEL {
-                let log = logs.histories.entry(format!("{HISTORIES_PREFIX}{place}"));
-                let history = |key| history_of(own(key), host.now());
-                has_compacted |= write_log(host, log, &keys, history, compacts).await?;
-            }
+            let log = logs.histories.entry(format!("{HISTORIES_PREFIX}{place}"));
+            let history = |key| history_of(own(key), host.now());
+            has_compacted |= write_log(host, log, &keys, history, compacts).await?;
             if !place.contains('.') {
                 let log = logs.states.entry(format!("{STATES_PREFIX}{place}"));
                 let state = |key| state_of(&own(key));

@@ -12,7 +12,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     LogIndex, OneId, RowSeq, ShardId,
-    catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
+    catalog::{Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
     schema::Name,
     time::Zone,
 };
@@ -186,9 +186,7 @@ impl<'a> Recorder<'a> {
     async fn save(&self) -> Result<()> {
         let progress = self.state(|state| state.progress);
         self.record.save().await?;
-        if self.host.feature_level() < CONSENT_LEVEL
-            || progress == Progress::stored(&self.host.node().catalog(), &self.scope)
-        {
+        if progress == Progress::stored(&self.host.node().catalog(), &self.scope) {
             return Ok(());
         }
         self.host.archive_consent().await?;

@@ -11,7 +11,7 @@ use std::{
 
 use tagma_core::{
     LogIndex, OneId, ShardId,
-    catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
+    catalog::{Catalog, Expected, RecordChange},
     time::MICROS_PER_SECOND,
 };
 use tokio::time::{Instant, sleep};
@@ -197,7 +197,7 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
     let host = &*engine.host;
     let catalog = host.node().catalog();
     // The repair after an undo removes people, to whom no row may be attached meanwhile.
-    if host.feature_level() < CONSENT_LEVEL || !catalog.pending_undos.is_empty() {
+    if !catalog.pending_undos.is_empty() {
         return Ok(());
     }
     let rules = engine.consent_rules(Contact::anywhere(true)).await?;

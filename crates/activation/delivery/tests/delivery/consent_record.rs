@@ -6,7 +6,7 @@ use serde_json::json;
 use tagma_channels::{Callback, CallbackEvent};
 use tagma_core::{
     ErrorKind, Value,
-    catalog::{CONSENT_LEVEL, Expected, RecordChange},
+    catalog::{Expected, MIN_SERVING_LEVEL, RecordChange},
     schema::Name,
 };
 use tagma_delivery::{
@@ -416,16 +416,17 @@ async fn a_respelled_yes_counts_once_it_is_bound() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn during_an_upgrade_refusals_apply_and_nothing_new_is_stored() {
+async fn an_opt_out_that_was_stored_without_a_history_still_applies() {
     let cluster = bound_cluster(3).await;
-    cluster.people().feature_level = Some(CONSENT_LEVEL - 1);
+    cluster.people().feature_level = Some(MIN_SERVING_LEVEL);
     load(&cluster, &[(0, 10, "no", 1), (0, 11, "yes", 2)]);
     cluster.opt_out_people("main", &[oneid(1)]).await;
+    // Releases before 0.5.0 stored only the state.
+    let histories = "consent-record/main";
+    let removed = cluster.state().node.catalog.records.remove(histories);
+    assert!(removed.is_some());
     cluster.restart();
     assert_eq!(reached(&cluster).await, [address(2)]);
-    assert!(published(&cluster).await.is_empty());
-    let is_new = |key: &String| key.starts_with("consent-") && !key.starts_with("consent-column/");
-    assert!(!cluster.records().keys().any(is_new));
 
     cluster.people().feature_level = None;
     assert_eq!(published(&cluster).await, [0, 1]);

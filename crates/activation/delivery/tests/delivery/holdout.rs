@@ -161,40 +161,35 @@ fn only_second(cluster: &Cluster) -> u64 {
 
 #[tokio::test(start_paused = true)]
 async fn people_who_share_an_address_on_any_channel_are_in_one_group() {
-    // 0.2.0 cannot read what links the members, which must not affect their groups.
-    for level in [None, Some(5)] {
-        let cluster = cluster_of(0, 200).await;
-        cluster.people().feature_level = level;
-        // The second address of one person is the first of another, in capitals.
-        for number in 0..100 {
-            let other = address(number + 100).to_uppercase();
-            cluster.people().set_text(number, "second", &other);
-        }
-        cluster.channel("other", json!({"address": "second"})).await;
-        let later = json!({"send": {"channel": "other", "content": {"text": "b"}}});
-        let steps = json!([send("a"), {"wait": "1d"}, later]);
-        let keys = json!({"start": {"enters": "s"}, "holdout": 50, "steps": steps});
-        start(&cluster, keys).await;
-        for batch in [0..50, 100..200, 50..100] {
-            cluster.people().entered.extend(batch.map(oneid));
-            sleep(SETTLE).await;
-            cluster.restart();
-        }
-        cluster.skip(DAY).await;
-        let mut entered = rows(&cluster, "entered", "");
-        assert_eq!(recipients(&cluster, "a"), entered);
-        let partners = entered.split_off(entered.len() / 2);
-        assert!((30..70).contains(&entered.len()));
-        assert!(entered.iter().map(|number| number + 100).eq(partners));
-        assert_eq!(recipients(&cluster, "b"), entered);
+    let cluster = cluster_of(0, 200).await;
+    // The second address of one person is the first of another, in capitals.
+    for number in 0..100 {
+        let other = address(number + 100).to_uppercase();
+        cluster.people().set_text(number, "second", &other);
     }
+    cluster.channel("other", json!({"address": "second"})).await;
+    let later = json!({"send": {"channel": "other", "content": {"text": "b"}}});
+    let steps = json!([send("a"), {"wait": "1d"}, later]);
+    let keys = json!({"start": {"enters": "s"}, "holdout": 50, "steps": steps});
+    start(&cluster, keys).await;
+    for batch in [0..50, 100..200, 50..100] {
+        cluster.people().entered.extend(batch.map(oneid));
+        sleep(SETTLE).await;
+        cluster.restart();
+    }
+    cluster.skip(DAY).await;
+    let mut entered = rows(&cluster, "entered", "");
+    assert_eq!(recipients(&cluster, "a"), entered);
+    let partners = entered.split_off(entered.len() / 2);
+    assert!((30..70).contains(&entered.len()));
+    assert!(entered.iter().map(|number| number + 100).eq(partners));
+    assert_eq!(recipients(&cluster, "b"), entered);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_campaign_of_an_earlier_version_protects_its_hold_out_from_now_on() {
     // That version drew each person alone, as this one does while the addresses differ.
     let cluster = cluster_of(0, 20).await;
-    cluster.people().feature_level = Some(5);
     let keys = json!({"start": {"schedule": "0 13 * * *"}, "reentry": "1d", "holdout": 50});
     start(&cluster, keys).await;
     cluster.skip(DAY).await;
@@ -204,7 +199,6 @@ async fn a_campaign_of_an_earlier_version_protects_its_hold_out_from_now_on() {
     );
     let shared = address(treated[0]);
     cluster.people().add_contact(held_out[0], &shared, "amy");
-    cluster.people().feature_level = None;
     cluster.service().received.clear();
     cluster.restart();
     cluster.skip(DAY).await;

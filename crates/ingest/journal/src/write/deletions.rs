@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use arrow::array::{Array, AsArray, RecordBatch};
 use tagma_core::{
     ErrorKind, Message,
-    catalog::{ACCOUNT_DELETION_LEVEL, Catalog},
+    catalog::Catalog,
     message,
     quality::Reason,
     schema::{DELETED_COLUMN, TableKind, TableSchema},
@@ -49,7 +49,7 @@ pub(super) fn flags(table: &TableSchema, rows: &RecordBatch) -> Result<Vec<bool>
 /// The strongest identifier type of an `attributes` table, whose values are its accounts. One that
 /// the table has gained does not count, because earlier rows do not name it.
 pub(super) fn account_type(table: &TableSchema, catalog: &Catalog) -> Option<u16> {
-    if table.kind != TableKind::Attributes || catalog.level < ACCOUNT_DELETION_LEVEL {
+    if table.kind != TableKind::Attributes {
         return None;
     }
     let added = catalog.added_identifiers(&table.name);

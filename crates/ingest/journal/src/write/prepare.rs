@@ -11,7 +11,7 @@ use arrow::{
 use tagma_cells::RowLimit;
 use tagma_core::{
     ErrorKind, ErrorReason, Message,
-    catalog::{Catalog, Producer, ProducerId, ROW_CHANGES_LEVEL, SAFE_DEFAULTS_LEVEL},
+    catalog::{Catalog, Producer, ProducerId, SAFE_DEFAULTS_LEVEL},
     limits::{POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX},
     message,
     quality::{LoadCounts, Reason},
@@ -106,9 +106,7 @@ impl<'a> Preparer<'a> {
         };
         self.add_rows(&mut write, read, &columns)?;
         let unversioned = write.unversioned_rows();
-        if let Some(counts) = &mut write.counts
-            && self.catalog.level >= ROW_CHANGES_LEVEL
-        {
+        if let Some(counts) = &mut write.counts {
             counts.unversioned = unversioned;
         }
         Ok(write)

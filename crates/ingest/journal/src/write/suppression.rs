@@ -17,7 +17,7 @@ use std::collections::HashMap;
 use arrow::array::RecordBatch;
 use tagma_cells::{CellRules, ColumnBuilder};
 use tagma_core::{
-    catalog::{Catalog, RELATED_TABLES_LEVEL},
+    catalog::Catalog,
     schema::TableSchema,
     time::{MICROS_PER_SECOND, Zone},
 };
@@ -203,7 +203,7 @@ impl<'a> SuppressionFilter<'a> {
             return Ok(());
         }
         // Its first child is often declared after the dump of the parent is loaded.
-        let can_be_parent = table.has_table_keys() && write.level >= RELATED_TABLES_LEVEL;
+        let can_be_parent = table.has_table_keys();
         let scanner = has_markers.then(|| IdentifierScanner::new(&write.types, &write.key));
         let columns = IdentifierColumns::of(table, &write.types);
         let (mut verdicts, mut named) = (Vec::with_capacity(write.ends.len()), Vec::new());

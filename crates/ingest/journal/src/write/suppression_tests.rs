@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use arrow::array::{ArrayRef, AsArray, Int64Array, StringArray, TimestampMicrosecondArray};
 use tagma_core::{
     OneId, RowSeq, ShardId, Term,
-    catalog::PRIVACY_LEVEL,
+    catalog::MIN_SERVING_LEVEL,
     journal::decode_section,
     row_changes::{RowSet, ScannedRows},
     time::MICROS_PER_DAY,
@@ -98,7 +98,7 @@ impl Written {
 impl Cluster {
     /// Ann and Bob each have a member number and an email address.
     fn new() -> Self {
-        let mut catalog = fixture::cluster(1, "Asia/Shanghai", PRIVACY_LEVEL);
+        let mut catalog = fixture::cluster(1, "Asia/Shanghai", MIN_SERVING_LEVEL);
         fixture::declare(&mut catalog, fixture::documents(DOCUMENTS));
         let key = HashKey::from_bytes(&[3; 32]).expect("a key");
         let map = IdentityMap::empty(key.fingerprint());

@@ -175,7 +175,7 @@ impl<'a> Run<'a> {
     ) -> Result<(Vec<Scanned>, Option<Target>), Failure> {
         let known = declare::find(self.session.connection, self.options).await?;
         let table = known.as_ref().map(|known| &known.table);
-        modes::check(self.session.connection, self.options, table).await?;
+        modes::check(self.options, table)?;
         let scanned = self.scan(sources, table).await?;
         if table.is_none() {
             self.propose_parent(&scanned).await?;

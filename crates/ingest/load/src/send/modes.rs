@@ -9,20 +9,13 @@ use tagma_core::{
 };
 use tagma_proto::pb::ingest::v1::ReplaceTableRequest;
 
-use crate::{
-    LoadMode, LoadOptions, LoadReport, Replacement,
-    table::key_scope::{supports_row_changes, unsupported},
-};
+use crate::{LoadMode, LoadOptions, LoadReport, Replacement};
 
-/// Checks that the cluster and the table, which may be new, support the mode of the load.
+/// Checks that the table, which may be new, supports the mode of the load.
 ///
 /// # Errors
-/// As for every call; the first requirement that is not met.
-pub(super) async fn check(
-    connection: &Connection,
-    options: &LoadOptions,
-    table: Option<&TableSchema>,
-) -> Result<(), Failure> {
+/// The first requirement that is not met.
+pub(super) fn check(options: &LoadOptions, table: Option<&TableSchema>) -> Result<(), Failure> {
     let (name, deletes) = (&options.table, options.mode == LoadMode::Delete);
     let flag = match options.mode {
         LoadMode::Add => return Ok(()),
@@ -50,8 +43,7 @@ pub(super) async fn check(
              deleted by key: use --replace"
         )
         .into(),
-        _ if supports_row_changes(connection).await? => return Ok(()),
-        _ => return Err(unsupported(flag)),
+        _ => return Ok(()),
     };
     Err(Failure::invalid(problem))
 }

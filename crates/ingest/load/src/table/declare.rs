@@ -2,7 +2,7 @@
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    catalog::BUSINESS_EVENTS_LEVEL,
+    catalog::{BUSINESS_EVENTS_LEVEL, ROW_CHANGES_LEVEL},
     schema::{KeyScope, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, SourceFile};
@@ -123,7 +123,7 @@ pub(crate) async fn draft(
     let notation = common_notation(scans);
     let (mark, order) = (notation.decimal_mark(), notation.date_order());
     if (mark.is_some() || order.is_some())
-        && super::key_scope::supports_row_changes(connection).await?
+        && super::key_scope::supports_level(connection, ROW_CHANGES_LEVEL).await?
     {
         (table.decimal_mark, table.date_order) = (mark, order);
     }

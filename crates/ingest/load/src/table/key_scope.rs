@@ -4,10 +4,7 @@ use std::{collections::HashMap, time::Duration};
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use tagma_client::{Connection, Failure, thousands};
-use tagma_core::{
-    catalog::ROW_CHANGES_LEVEL,
-    schema::{KeyScope, TableSchema},
-};
+use tagma_core::schema::{KeyScope, TableSchema};
 use tagma_proto::pb::cluster::v1::StatusRequest;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -21,14 +18,6 @@ const IDENTIFIERS_MAX: usize = 4;
 const LEVEL_POLLS: usize = 30;
 const LEVEL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Whether the cluster supports `key_scope`, deletions and replacements.
-///
-/// # Errors
-/// As for every call.
-pub(crate) async fn supports_row_changes(connection: &Connection) -> Result<bool, Failure> {
-    supports_level(connection, ROW_CHANGES_LEVEL).await
-}
-
 /// Whether the cluster has this feature level, or reaches it within a moment.
 pub(crate) async fn supports_level(connection: &Connection, level: u32) -> Result<bool, Failure> {
     for _ in 0..LEVEL_POLLS {
@@ -41,13 +30,6 @@ pub(crate) async fn supports_level(connection: &Connection, level: u32) -> Resul
         tokio::time::sleep(LEVEL_POLL_INTERVAL).await;
     }
     Ok(false)
-}
-
-/// The error for a cluster that does not support `what`.
-pub(crate) fn unsupported(what: &str) -> Failure {
-    Failure::invalid(format!(
-        "{what} requires feature level {ROW_CHANGES_LEVEL}: upgrade every node of the cluster"
-    ))
 }
 
 /// A hash of each identifier of a row; 0: it has none in that column.

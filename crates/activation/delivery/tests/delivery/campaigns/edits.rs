@@ -1,7 +1,7 @@
 //! Edits of a started campaign: new texts, new versions, and what cannot change.
 
 use serde_json::{Value as Json, json};
-use tagma_core::catalog::{JOURNEYS_LEVEL, SAFE_DEFAULTS_LEVEL};
+use tagma_core::catalog::{MIN_SERVING_LEVEL, SAFE_DEFAULTS_LEVEL};
 use tagma_delivery::{
     Result,
     campaign::{CampaignEdit, EditEffect, Saver, stage_document},
@@ -175,7 +175,7 @@ async fn an_applied_text_reaches_a_message_that_is_queued_in_a_paused_campaign()
         origin: "repository",
         creator: None,
         editor: "bob",
-        level: JOURNEYS_LEVEL,
+        level: MIN_SERVING_LEVEL,
     };
     let records = cluster.records();
     let (change, edit) = stage_document(&records, &document(&steps("fixed")), &saver).unwrap();
@@ -311,12 +311,18 @@ async fn a_topic_is_saved_only_after_the_upgrade() {
 #[tokio::test(start_paused = true)]
 async fn a_campaign_from_before_the_upgrade_can_be_edited_after_it() {
     let cluster = cluster_of(0, 2).await;
-    cluster.people().feature_level = Some(JOURNEYS_LEVEL - 1);
     let wait = json!({"wait": "1d"});
     start(&cluster, triggered(&json!([send("a"), wait, send("b")]))).await;
+    // Below feature level 6, a run was stored without versions.
+    let key = "campaign-state/c".to_owned();
+    let mut record = cluster.records()[&key].clone();
+    let mut run: Json = serde_json::from_str(&record.body).unwrap();
+    run.as_object_mut().unwrap().remove("versions").unwrap();
+    record.body = run.to_string().into();
+    cluster.state().node.catalog.records.insert(key, record);
+    cluster.restart();
     enter(&cluster, 0).await;
     let steps = triggered(&json!([send("x"), send("a"), wait, send("b2")]));
-    cluster.people().feature_level = None;
     save(&cluster, &steps).await.unwrap();
     enter(&cluster, 1).await;
     let now = info(&cluster);
