@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_store::CRASH_POINTS;
-use tagma_tests::harness::{Client, Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Client, Server, wait_until};
 
 const DEFINITIONS: &str = "identifier: member
 normalize: none
@@ -64,10 +64,7 @@ fn owners(client: &Client) -> Result<String> {
 
 #[test]
 fn a_new_leader_places_the_children_that_its_predecessor_left() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = start()?;
     let first = orders(&server, "first.csv", &[(1, "ann")])?;
     server
@@ -136,10 +133,7 @@ fn a_new_leader_places_the_children_that_its_predecessor_left() -> Result<()> {
 
 #[test]
 fn a_purge_keeps_the_children_that_were_moving_to_another_person() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = start()?;
     let client = server.client().clone();
     let first = orders(&server, "first.csv", &[(1, "ann"), (2, "ann")])?;

@@ -2,6 +2,9 @@
 //!
 //! A test starts its own servers on its own ports and folders, so that all run side by side.
 
+#[macro_use]
+mod skip;
+
 mod access;
 mod accounts;
 mod added_identifiers;
@@ -66,6 +69,7 @@ mod segment_tree;
 mod semantics;
 mod served_demo;
 mod server_settings;
+mod shard_counts;
 mod shop;
 mod single;
 mod source_quality;

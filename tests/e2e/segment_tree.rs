@@ -15,7 +15,7 @@ use tagma_proto::{
         },
     },
 };
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, count_of};
 use tonic::Code;
 
 use crate::shop::{EXPRESSIONS, Expected, define};
@@ -199,11 +199,7 @@ async fn saved(segments: &mut Segments, channel: GrpcChannel) -> Result<()> {
         at_least: Some(applied.log_index),
         ..ReadAt::default()
     };
-    let counted = CountRequest {
-        expression: Some("segment('from_tree')".to_owned().into()),
-        at: Some(at),
-        waterfall: false,
-    };
+    let counted = count_of("segment('from_tree')", Some(at));
     assert_eq!(segments.count(counted).await?.into_inner().count, count);
     changed_once(&mut catalog, &document, listed.definitions_index).await?;
     let wrong = SegmentDocument {

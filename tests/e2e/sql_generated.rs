@@ -121,10 +121,7 @@ async fn compare(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_query_differs_silently_from_duckdb() -> Result<()> {
-    let Some(mut peer) = Peer::generated_sql()? else {
-        println!("skipped: needs {}", Peer::NEEDS);
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::generated_sql()?, Peer::NEEDS);
     let server = Server::start_with(&["--shards", "2"])?;
     load(&server, &mut peer)?;
     let channel = connect(server.client().endpoint())?;

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use tagma_proto::pb::ingest::v1::{
     self as ingest, ingest_service_client::IngestServiceClient, value::Kind,
 };
+use tagma_tests::harness::Server;
 use tagma_tests::harness::open_channel;
-use tagma_tests::harness::{Server, has_crash_points};
 
 const FLUSHING: [&str; 6] = [
     "--shards",
@@ -106,10 +106,7 @@ fn a_wrong_first_load_is_replaced_after_its_table_is_deleted() -> Result<()> {
 
 #[test]
 fn a_deletion_finishes_after_a_crash() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = Server::launch_with(&FLUSHING, Some("undo.after_settle=1*return"))?;
     server.wait_ready()?;
     load_shop(&server)?;

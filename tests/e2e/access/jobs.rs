@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{binary, has_crash_points, wait_for_ok, wait_for_value, wait_until};
+use tagma_tests::harness::{binary, wait_for_ok, wait_for_value, wait_until};
 
 use super::store::Store;
 
@@ -34,10 +34,7 @@ fn failing_jobs(status: &Value) -> Vec<Value> {
 
 #[test]
 fn a_job_that_always_fails_is_visible_and_stops_no_other() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut store = Store::empty(&[])?;
     store.server.process().stop()?;
     store

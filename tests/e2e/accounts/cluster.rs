@@ -63,12 +63,8 @@ fn start(directory: &Path, flags: &[String]) -> Result<Vec<(Process, Shell)>> {
         }
         arguments.extend(tls.clone());
         arguments.extend_from_slice(flags);
-        let program = Program {
-            name: format!("coordinator {id}"),
-            arguments,
-            variables: Vec::new(),
-            log: directory.join(format!("c{id}.log")),
-        };
+        let log = directory.join(format!("c{id}.log"));
+        let program = Program::new(&format!("coordinator {id}"), arguments, log);
         nodes.push((
             Process::start(&program, None)?,
             Shell::new(&format!("http://{listen}"))?,

@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use anyhow::{Result, ensure};
 use arrow_flight::sql::client::FlightSqlServiceClient;
 use tagma_proto::channel::connect;
-use tagma_tests::harness::{Server, files_below, has_crash_points, wait_for_ok};
+use tagma_tests::harness::{Server, files_below, wait_for_ok};
 
 use super::shell::{PASSWORD, Shell, column, start};
 
@@ -208,10 +208,7 @@ fn an_open_server_says_how_to_turn_authentication_on() -> Result<()> {
 
 #[test]
 fn logins_and_new_tokens_work_after_a_clock_that_was_a_year_ahead() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let (mut server, password) = start(&[])?;
     let guest = Shell::new(server.client().endpoint())?;
     guest.logged_in("admin", &password)?;

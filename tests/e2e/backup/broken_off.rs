@@ -5,17 +5,14 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{Client, Process, Program, Server, files_below, has_crash_points};
+use tagma_tests::harness::{Client, Process, Program, Server, files_below};
 
 use super::number;
 use crate::shop::{Expected, check, define};
 
 #[test]
 fn what_was_cut_off_is_not_restored_and_the_next_backup_makes_it_whole() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let old = Server::start()?;
     let (client, folder) = (old.client(), old.folder());
     define(client, folder)?;
@@ -58,12 +55,9 @@ fn what_was_cut_off_is_not_restored_and_the_next_backup_makes_it_whole() -> Resu
 /// Makes a backup that is killed at a crash point.
 fn cut_off(client: &Client, folder: &Path, place: &str, points: &str) -> Result<()> {
     let arguments = ["backup", "create", place, "--endpoint", client.endpoint()];
-    let program = Program {
-        name: "tagma backup create".to_owned(),
-        arguments: arguments.map(str::to_owned).to_vec(),
-        variables: Vec::new(),
-        log: folder.join("backup.log"),
-    };
+    let arguments = arguments.map(str::to_owned).to_vec();
+    let log = folder.join("backup.log");
+    let program = Program::new("tagma backup create", arguments, log);
     Process::start(&program, Some(points))?.wait_for_crash(points)?;
     Ok(())
 }

@@ -76,12 +76,9 @@ fn does_not_start(data: &str, folder: &Path) -> Result<String> {
         "--metrics",
         anywhere,
     ];
-    let program = Program {
-        name: "tagma up on half a cluster".to_owned(),
-        arguments: arguments.map(str::to_owned).to_vec(),
-        variables: Vec::new(),
-        log: folder.join("half.log"),
-    };
+    let arguments = arguments.map(str::to_owned).to_vec();
+    let log = folder.join("half.log");
+    let program = Program::new("tagma up on half a cluster", arguments, log);
     let status = Process::start(&program, None)?.wait()?;
     ensure!(!status.success(), "it ended as if all were well");
     Ok(fs::read_to_string(&program.log)?)

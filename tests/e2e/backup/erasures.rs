@@ -4,9 +4,7 @@ use std::{fs, path::Path};
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{
-    Client, Cluster, Flags, Server, files_below, has_crash_points, wait_until, write_file,
-};
+use tagma_tests::harness::{Client, Cluster, Flags, Server, files_below, wait_until, write_file};
 
 use super::number;
 
@@ -263,10 +261,7 @@ fn a_restore_does_not_serve_an_erased_person_who_was_split_off_after_the_backup(
 
 #[test]
 fn kills_lose_no_erasure_and_never_expose_a_restored_person() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut old =
         Server::launch_with(&["--shards", "2"], Some("erasure_log.before_append=return"))?;
     old.wait_ready()?;
@@ -302,10 +297,7 @@ fn kills_lose_no_erasure_and_never_expose_a_restored_person() -> Result<()> {
 
 #[test]
 fn a_restored_cluster_purges_only_once_every_coordinator_has() -> Result<()> {
-    let flags = Flags {
-        coordinator: &[],
-        worker: &[],
-    };
+    let flags = Flags::default();
     let old = Server::start_with(&["--shards", "2"])?;
     load_both(old.client(), old.folder())?;
     let place = text(&old.folder().join("backups"));

@@ -24,11 +24,8 @@ const QUERIES: [&str; 3] = [
 #[test]
 fn a_self_join_gives_the_same_rows_on_one_and_three_workers() -> Result<()> {
     let metrics = free_address()?.to_string();
-    let flags = Flags {
-        coordinator: &["--metrics", &metrics],
-        worker: &[],
-    };
-    let mut cluster = Cluster::start_with(1, 1, flags)?;
+    let flags = ["--metrics", &metrics];
+    let mut cluster = Cluster::start_with(1, 1, Flags::of_coordinators(&flags))?;
     let outcome = compare(&mut cluster, &metrics);
     outcome.map_err(|error| cluster.failure(&error))
 }

@@ -5,10 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use tagma_proto::channel::{GrpcChannel, connect};
-use tagma_proto::pb::segment::v1::{
-    CountRequest, ReadAt, segment_service_client::SegmentServiceClient,
-};
-use tagma_tests::harness::Cluster;
+use tagma_proto::pb::segment::v1::{ReadAt, segment_service_client::SegmentServiceClient};
+use tagma_tests::harness::{Cluster, count_of};
 use tokio::task::JoinHandle;
 
 use crate::shop::Expected;
@@ -70,11 +68,7 @@ async fn ask(channel: GrpcChannel, stopped: Arc<AtomicBool>) -> Result<u64> {
             linearizable: answers % 2 == 1,
             ..ReadAt::default()
         };
-        let request = CountRequest {
-            expression: Some((*expr).to_owned().into()),
-            at: Some(at),
-            ..CountRequest::default()
-        };
+        let request = count_of(expr, Some(at));
         let counted = segments.count(request).await;
         let counted = counted.with_context(|| format!("{expr}, after {answers} answers"))?;
         let found = counted.into_inner().count;

@@ -28,8 +28,7 @@ fn states(runner: &mut ScriptRunner<'_>) -> Result<Vec<Value>> {
 
 #[test]
 fn what_would_reach_more_people_waits_until_it_is_resumed() -> Result<()> {
-    let mut fixtures = Fixture::all()?.into_iter();
-    let Some(fixture) = fixtures.find(|fixture| fixture.directory.ends_with("v5")) else {
+    let Some(fixture) = Fixture::named("v5")? else {
         return Ok(());
     };
     let work = fixture.unpack()?;

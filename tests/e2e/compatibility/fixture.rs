@@ -55,6 +55,12 @@ impl Fixture {
         Ok(fixtures.collect())
     }
 
+    /// The fixture of one release. `None` if `TAGMA_FIXTURE` selects another.
+    pub(super) fn named(name: &str) -> Result<Option<Self>> {
+        let mut fixtures = Self::all()?.into_iter();
+        Ok(fixtures.find(|fixture| fixture.directory.ends_with(name)))
+    }
+
     /// The text of one of its files.
     pub(super) fn read(&self, name: &str) -> Result<String> {
         let path = self.directory.join(name);

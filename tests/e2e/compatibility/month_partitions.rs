@@ -23,9 +23,7 @@ const REWRITES: &str = "tagma_worker_compaction_seconds_count";
 
 #[test]
 fn the_lines_of_v4_give_the_recorded_responses_once_they_are_stored_by_month() -> Result<()> {
-    let mut fixtures = Fixture::all()?.into_iter();
-    // `TAGMA_FIXTURE` can select another one.
-    let Some(fixture) = fixtures.find(|fixture| fixture.directory.ends_with("v4")) else {
+    let Some(fixture) = Fixture::named("v4")? else {
         return Ok(());
     };
     let mut recorded = fixture.responses(QUERY_RESPONSES)?;

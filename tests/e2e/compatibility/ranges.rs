@@ -27,8 +27,7 @@ fn numbers(runner: &mut ScriptRunner<'_>) -> Result<Vec<i64>> {
 
 #[test]
 fn a_range_of_level_8_is_undone_with_its_deletions_after_the_upgrade() -> Result<()> {
-    let mut fixtures = Fixture::all()?.into_iter();
-    let fixture = fixtures.find(|fixture| fixture.directory.ends_with("v5"));
+    let fixture = Fixture::named("v5")?;
     let work = fixture.context("no fixture v5")?.unpack()?;
     fs::write(work.path().join("receipts.yaml"), TABLE)?;
     for (name, last) in [("first.csv", 2), ("second.csv", 3), ("third.csv", 4)] {

@@ -20,8 +20,7 @@ fn check_send(runner: &mut ScriptRunner<'_>) -> Result<()> {
 
 #[test]
 fn the_refusals_of_v4_hold_at_level_8_and_then_survive_an_undo() -> Result<()> {
-    let mut fixtures = Fixture::all()?.into_iter();
-    let Some(fixture) = fixtures.find(|fixture| fixture.directory.ends_with("v4")) else {
+    let Some(fixture) = Fixture::named("v4")? else {
         return Ok(());
     };
     let work = fixture.unpack()?;
@@ -67,8 +66,7 @@ fn reached(runner: &mut ScriptRunner<'_>, channel: &str) -> Result<Vec<u32>> {
 /// which has the addresses of `sms`.
 #[test]
 fn the_refusals_of_v5_hold_and_an_opt_in_that_ends_one_waits_for_a_confirmation() -> Result<()> {
-    let mut fixtures = Fixture::all()?.into_iter();
-    let Some(fixture) = fixtures.find(|fixture| fixture.directory.ends_with("v5")) else {
+    let Some(fixture) = Fixture::named("v5")? else {
         return Ok(());
     };
     let work = fixture.unpack()?;

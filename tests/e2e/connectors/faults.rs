@@ -46,18 +46,12 @@ fn insert(database: &MariaDb, round: u64) -> Result<()> {
 #[test]
 fn each_row_arrives_once_through_twenty_kills_of_the_leader() -> Result<()> {
     let pins = Path::new(SCRIPTS).join("requirements.txt");
-    let python = Python::with_pins(&pins, "stream-peers")?;
-    let (Some(python), Some(database)) = (python, MariaDb::start()?) else {
-        println!("skipped: needs {NEEDS}, and {}", MariaDb::NEEDS);
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, "stream-peers")?, NEEDS);
+    let database = or_skip!(MariaDb::start()?, MariaDb::NEEDS);
     let project = Project::new()?;
     let [hosts, secrets] = project.flags();
-    let flags = Flags {
-        coordinator: &[&hosts, &secrets, "--http=off"],
-        worker: &[],
-    };
-    let mut cluster = Cluster::start_with(3, 1, flags)?;
+    let flags = [hosts.as_str(), &secrets, "--http=off"];
+    let mut cluster = Cluster::start_with(3, 1, Flags::of_coordinators(&flags))?;
     let mut script = python.program("python");
     script.arg(format!("{SCRIPTS}/busy_topic.py"));
     let mut topic = script
@@ -113,10 +107,7 @@ fn kill_leaders(cluster: &mut Cluster, database: &MariaDb) -> Result<u64> {
 
 #[test]
 fn a_page_resumes_after_a_crash_between_its_writes() -> Result<()> {
-    let Some(database) = MariaDb::start()? else {
-        println!("skipped: needs {}", MariaDb::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(MariaDb::start()?, MariaDb::NEEDS);
     let project = Project::new()?;
     let [hosts, secrets] = project.flags();
     let mut server = Server::start_with(&[&hosts, &secrets])?;

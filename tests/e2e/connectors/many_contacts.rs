@@ -55,11 +55,8 @@ fn anonymous_mib(process: u32) -> Result<u64> {
 fn a_million_contacts_need_less_than_256_mib() -> Result<()> {
     let project = Project::new()?;
     let [hosts, secrets] = project.flags();
-    let flags = Flags {
-        coordinator: &[&hosts, &secrets, "--http=off"],
-        worker: &[],
-    };
-    let mut cluster = Cluster::start_with(1, 1, flags)?;
+    let flags = [hosts.as_str(), &secrets, "--http=off"];
+    let mut cluster = Cluster::start_with(1, 1, Flags::of_coordinators(&flags))?;
     let process = cluster.process("c1")?.id();
     let wecom = Server::start(Corporation);
     let secret = format!("file:{}", project.file("secret", "secret")?);

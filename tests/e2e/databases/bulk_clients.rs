@@ -138,10 +138,7 @@ fn normalized(value: Value) -> Value {
 #[test]
 fn polars_adbc_and_duckdb_read_the_rows_of_tagma_sql() -> Result<()> {
     let pins = Path::new(SCRIPTS).join("bulk-requirements.txt");
-    let Some(python) = Python::with_pins(&pins, "bulk-clients")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, "bulk-clients")?, NEEDS);
     let shop = Shop::start()?;
     let script = format!("{SCRIPTS}/bulk.py");
     for client in ["polars", "adbc", "duckdb"] {
@@ -163,10 +160,8 @@ fn node_postgres_reads_the_rows_of_tagma_sql() -> Result<()> {
         "--prefer-offline",
         "--prefix",
     ];
-    let Ok(installed) = Command::new("npm").args(install).arg(&prefix).output() else {
-        println!("skipped: needs Node.js");
-        return Ok(());
-    };
+    let installed = Command::new("npm").args(install).arg(&prefix).output();
+    let installed = or_skip!(installed.ok(), "Node.js");
     ensure!(installed.status.success(), "{installed:?}");
     let shop = Shop::start()?;
     shop.check("node", &|token| {
@@ -182,10 +177,7 @@ fn node_postgres_reads_the_rows_of_tagma_sql() -> Result<()> {
 
 #[test]
 fn postgres_fdw_and_copy_read_the_rows_of_tagma_sql() -> Result<()> {
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {}", Postgres::NEEDS);
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, Postgres::NEEDS);
     let shop = Shop::start()?;
     let as_json = |sql: &str| {
         postgres.run(&format!(

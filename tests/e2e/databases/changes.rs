@@ -302,7 +302,7 @@ fn an_integer_cursor_reads_an_overlap_of_rows() -> Result<()> {
         let (url, home) = (shop.url_with_password(), shop.server.folder());
         let client = &shop.client;
         let query = "SELECT concat('p', id) AS phone, at, customer FROM orders";
-        assert_eq!(Loader { client, home }.load(&url, query, &[])?["rows"], 6);
+        assert_eq!(Loader::new(client, home).load(&url, query, &[])?["rows"], 6);
         Ok(())
     })
 }

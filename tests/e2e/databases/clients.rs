@@ -60,10 +60,7 @@ fn expected(server: &Server) -> Result<String> {
 
 #[test]
 fn psql_gets_the_rows_of_tagma_sql() -> Result<()> {
-    let Some(programs) = Installation::find("postgres")? else {
-        println!("skipped: needs psql");
-        return Ok(());
-    };
+    let programs = or_skip!(Installation::find("postgres")?, "psql");
     let (server, address) = shop::start()?;
     assert_eq!(programs.run(PSQL, &[&address])?, expected(&server)?);
     Ok(())
@@ -72,10 +69,7 @@ fn psql_gets_the_rows_of_tagma_sql() -> Result<()> {
 #[test]
 fn python_drivers_get_the_rows_of_tagma_sql() -> Result<()> {
     let pins = Path::new(SCRIPTS).join("requirements.txt");
-    let Some(python) = Python::with_pins(&pins, "postgres-clients")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, "postgres-clients")?, NEEDS);
     let (server, address) = shop::start()?;
     let (script, expected) = (format!("{SCRIPTS}/drivers.py"), expected(&server)?);
     let url = format!("postgresql://ana@{address}/tagma");

@@ -38,10 +38,8 @@ const ROUNDS: [(&str, u64, u64); 3] = [
 
 #[test]
 fn a_cursor_of_any_type_reads_each_row_once() -> Result<()> {
-    let (Some(postgres), Some(mariadb)) = (Postgres::start()?, MariaDb::start()?) else {
-        println!("skipped: needs {}, and {}", Postgres::NEEDS, MariaDb::NEEDS);
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, Postgres::NEEDS);
+    let mariadb = or_skip!(MariaDb::start()?, MariaDb::NEEDS);
     let create = "CREATE TABLE orders (card text, id bigint, amount decimal(20,1), code varchar(9)";
     postgres.run(&format!(
         "{create}, due date, wall timestamp, instant timestamptz)"

@@ -133,10 +133,7 @@ async fn check(tagma: &Client, postgres: &Client, line: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn statements_give_the_values_and_types_of_postgresql() -> Result<()> {
-    let Some(database) = Postgres::start()? else {
-        println!("skipped: needs {}", Postgres::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(Postgres::start()?, Postgres::NEEDS);
     let postgres = connect(&database.url()).await?;
     let rows = ROWS
         .lines()

@@ -12,7 +12,11 @@ pub(super) struct Loader<'a> {
     pub(super) home: &'a Path,
 }
 
-impl Loader<'_> {
+impl<'a> Loader<'a> {
+    pub(super) fn new(client: &'a Client, home: &'a Path) -> Self {
+        Self { client, home }
+    }
+
     /// Loads a query into the attribute table `members` with no variables but `variables`.
     pub(super) fn load(&self, url: &str, query: &str, variables: &[(&str, &str)]) -> Result<Value> {
         let output = Command::new(binary()?)

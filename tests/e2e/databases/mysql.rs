@@ -25,16 +25,10 @@ INSERT INTO members (phone, seen, note) VALUES ('0073', 0, NULL), ('x', 0, 'x'),
 
 #[test]
 fn a_query_is_loaded_once_with_its_types() -> Result<()> {
-    let Some(database) = MariaDb::start()? else {
-        println!("skipped: needs {}", MariaDb::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(MariaDb::start()?, MariaDb::NEEDS);
     database.run(MEMBERS)?;
     let server = Server::start()?;
-    let loader = Loader {
-        client: server.client(),
-        home: database.installation.directory(),
-    };
+    let loader = Loader::new(server.client(), database.installation.directory());
     let url = database.url();
     let first = loader.load(&url, "members", &[])?;
     ensure!(
@@ -110,19 +104,13 @@ fn the_certificate_is_verified_as_ssl_mode_says() -> Result<()> {
     let setup = "authority root ca; authority other ca; echo subjectAltName=DNS:localhost >names
         issue server db '-extfile names'; issue client holder '-extfile names'";
     let flags = "--ssl-ca=../root.crt --ssl-cert=../server.crt --ssl-key=../server.key";
-    let Some(database) = MariaDb::start_with(setup, flags)? else {
-        println!("skipped: needs {}", MariaDb::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(MariaDb::start_with(setup, flags)?, MariaDb::NEEDS);
     database.run(
         "GRANT SELECT ON shop.* TO reader IDENTIFIED BY 'secret' REQUIRE SSL; \
          GRANT SELECT ON shop.* TO holder IDENTIFIED BY 'secret' REQUIRE X509",
     )?;
     let server = Server::start()?;
-    let loader = Loader {
-        client: server.client(),
-        home: database.installation.directory(),
-    };
+    let loader = Loader::new(server.client(), database.installation.directory());
     loader.load(&format!("{}?socket=socket", database.url()), ONE_ROW, &[])?;
     let cases = [
         ("", "ssl-ca=FILE"),

@@ -32,10 +32,7 @@ fn loads_neither_meet_nor_leave_prepared_statements() -> Result<()> {
     postgres.run("CREATE TYPE tier AS ENUM ('gold')")?;
     postgres.run_at(&url, "PREPARE s0 AS SELECT 1; PREPARE other AS SELECT 1")?;
     let server = Server::start()?;
-    let loader = Loader {
-        client: server.client(),
-        home: pooler.directory(),
-    };
+    let loader = Loader::new(server.client(), pooler.directory());
     let load = |n: u32| loader.load(&url, &format!("SELECT 'p{n}' AS phone, 'gold'::tier"), &[]);
     for n in 0..20 {
         load(n)?;

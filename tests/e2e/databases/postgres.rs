@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server, has_crash_points};
+use tagma_tests::harness::{Client, Server};
 
 use super::{Postgres, loader::Loader};
 
@@ -28,10 +28,7 @@ fn load(client: &Client, postgres: &Postgres, query: &str) -> Result<Value> {
 
 #[test]
 fn a_query_is_loaded_once_with_its_types() -> Result<()> {
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, NEEDS);
     postgres.run(ORDERS)?;
     let server = Server::start()?;
     let client = server.client();
@@ -64,10 +61,7 @@ fn a_query_is_loaded_once_with_its_types() -> Result<()> {
 
 #[test]
 fn settings_of_a_database_change_no_row_and_keep_their_meaning_for_the_query() -> Result<()> {
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, NEEDS);
     // Where the clocks are put back, later is earlier by the hands of the clock.
     postgres.run(
         "CREATE TABLE orders AS SELECT 'p' AS phone, paid_at, 0.1::float8 + 0.2 AS weight, \
@@ -101,10 +95,7 @@ fn settings_of_a_database_change_no_row_and_keep_their_meaning_for_the_query() -
 
 #[test]
 fn a_table_name_can_be_a_keyword_or_have_capitals() -> Result<()> {
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, NEEDS);
     // Each name in `CREATE TABLE` and in `--query`. The nth table has n rows.
     let tables = [
         (r#""order""#, "order"),
@@ -130,10 +121,7 @@ fn a_table_name_can_be_a_keyword_or_have_capitals() -> Result<()> {
 
 #[test]
 fn an_answer_without_rows_is_no_load() -> Result<()> {
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, NEEDS);
     postgres.run(ORDERS)?;
     let server = Server::start()?;
     let client = server.client();
@@ -151,10 +139,7 @@ fn an_answer_without_rows_is_no_load() -> Result<()> {
 
 #[test]
 fn plain_numeric_money_and_infinity_are_values() -> Result<()> {
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let postgres = or_skip!(Postgres::start()?, NEEDS);
     postgres.run(
         "CREATE TABLE members (phone text, note text, points numeric, ratio numeric, paid money, \
          due date, ends timestamp, expires timestamptz, score float8); \
@@ -162,10 +147,7 @@ fn plain_numeric_money_and_infinity_are_values() -> Result<()> {
          ('a', 'x,y', 9, 1 / 3.0, -1234.5, 'infinity', 'infinity', 'infinity', 'infinity')",
     )?;
     let server = Server::start()?;
-    let loader = Loader {
-        client: server.client(),
-        home: postgres.installation.directory(),
-    };
+    let loader = Loader::new(server.client(), postgres.installation.directory());
     loader.load(&postgres.url(), "members", &[])?;
     loader.check_types(&["decimal(38,9)", "decimal(19,2)"])?;
     postgres.run(
@@ -202,14 +184,8 @@ fn refusals(client: &Client, postgres: &Postgres) -> Result<()> {
 
 #[test]
 fn a_load_that_nobody_can_complete_is_in_the_way_until_it_is_undone() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
-    let Some(postgres) = Postgres::start()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    skip_without_crash_points!();
+    let postgres = or_skip!(Postgres::start()?, NEEDS);
     let many = "CREATE TABLE orders AS SELECT 'p' || n AS phone, now() AS paid_at, n \
                 FROM generate_series(1, 100000) AS n";
     postgres.run(many)?;

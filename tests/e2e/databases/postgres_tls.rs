@@ -61,15 +61,12 @@ fn settings_mean_what_they_mean_to_psql() -> Result<()> {
     let server = Server::start()?;
     for certificates in [SELF_SIGNED, SIGNED, SIGNED_WITH_NAMES] {
         let setup = format!("{certificates}\n{ACCESS}");
-        let Some(postgres) = Postgres::start_with(&setup, "-l -c ssl_ca_file=../root.crt")? else {
-            println!("skipped: needs {}", Postgres::NEEDS);
-            return Ok(());
-        };
+        let postgres = or_skip!(
+            Postgres::start_with(&setup, "-l -c ssl_ca_file=../root.crt")?,
+            Postgres::NEEDS
+        );
         postgres.run("CREATE USER holder; CREATE USER plain")?;
-        let loader = Loader {
-            client: server.client(),
-            home: postgres.installation.directory(),
-        };
+        let loader = Loader::new(server.client(), postgres.installation.directory());
         let url = postgres.url();
         loader.check_settings(&url, CASES)?;
         for (parameters, error) in CASES.iter().filter(|case| case.0.contains("sslmode")) {

@@ -23,12 +23,9 @@ pub(super) struct Shop<'a> {
 
 impl<'a> Shop<'a> {
     /// Runs a test with MariaDB, and then with PostgreSQL.
-    #[allow(clippy::print_stdout, reason = "the test runner looks for this line")]
     pub(super) fn with_each_database(test: &dyn Fn(&mut Shop<'_>) -> Result<()>) -> Result<()> {
-        let (Some(postgres), Some(mariadb)) = (Postgres::start()?, MariaDb::start()?) else {
-            println!("skipped: needs {}, and {}", Postgres::NEEDS, MariaDb::NEEDS);
-            return Ok(());
-        };
+        let postgres = or_skip!(Postgres::start()?, Postgres::NEEDS);
+        let mariadb = or_skip!(MariaDb::start()?, MariaDb::NEEDS);
         test(&mut Shop::start(&mariadb.url(), &|sql| mariadb.run(sql))?).context("MariaDB")?;
         test(&mut Shop::start(&postgres.url(), &|sql| postgres.run(sql))?).context("PostgreSQL")
     }

@@ -84,15 +84,12 @@ impl Drop for MySql {
 
 #[test]
 fn a_stock_server_is_read_with_the_advice_of_its_errors() -> Result<()> {
-    let Some(database) = MySql::start()? else {
-        println!("skipped: needs MySQL's server, or micromamba to install it");
-        return Ok(());
-    };
+    let database = or_skip!(
+        MySql::start()?,
+        "MySQL's server, or micromamba to install it"
+    );
     let server = Server::start()?;
-    let loader = Loader {
-        client: server.client(),
-        home: database.directory.path(),
-    };
+    let loader = Loader::new(server.client(), database.directory.path());
     for (sign, settings) in [(1, "session-setup=on"), (-1, "session-setup=off")] {
         let url = format!("{}?ssl-mode=REQUIRED&{settings}", database.url);
         let first = loader.load(&url, "carts", &[])?;

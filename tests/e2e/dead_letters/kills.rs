@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use tagma_store::CRASH_POINTS;
-use tagma_tests::harness::{Server, has_crash_points};
+use tagma_tests::harness::Server;
 
 use super::{NARROW, WIDE, letters};
 
@@ -11,10 +11,7 @@ const EACH: usize = 2_500;
 
 #[test]
 fn each_letter_is_a_row_once_whenever_the_server_is_killed() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = Server::start_with(&["--shards", "2"])?;
     server.apply(NARROW)?;
     let points = CRASH_POINTS

@@ -67,7 +67,7 @@ fn open_gate(shop: &Shop) -> Result<()> {
         .map(drop)
 }
 
-fn expect_counts(shop: &Shop, entered: u64, active: u64) -> Result<()> {
+pub(super) fn expect_counts(shop: &Shop, entered: u64, active: u64) -> Result<()> {
     wait_until("the campaign has its counts", || {
         let shown = shop.run("campaign show j", &[])?;
         let has_counts = shown["entered"] == entered && shown["active"] == active;

@@ -3,9 +3,9 @@
 use anyhow::Result;
 use serde_json::json;
 use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
-use tagma_tests::harness::wait_until;
 
 use super::{
+    changing_rows::expect_counts,
     events::{expect_texts, now, undo_last_load},
     shop::{Shop, text},
 };
@@ -94,14 +94,6 @@ fn items(shop: &Shop, rows: &str) -> Result<()> {
 
 fn open_gate(shop: &Shop) -> Result<()> {
     shop.order(&Vec::from_iter(0..10), 1)
-}
-
-fn expect_counts(shop: &Shop, entered: u64, active: u64) -> Result<()> {
-    wait_until("the campaign has its counts", || {
-        let shown = shop.run("campaign show j", &[])?;
-        let has_counts = shown["entered"] == entered && shown["active"] == active;
-        Ok(has_counts.then_some(()).ok_or(shown.to_string()))
-    })
 }
 
 #[test]

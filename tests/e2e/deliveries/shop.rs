@@ -71,11 +71,8 @@ impl Shop {
     pub(crate) fn on_cluster(people: usize) -> Result<(Cluster, Self)> {
         let mut shop = Self::new()?;
         let [hosts, secrets] = shop.flags();
-        let flags = Flags {
-            coordinator: &[&hosts, &secrets, "--http=off"],
-            worker: &[],
-        };
-        let cluster = Cluster::start_with(3, 1, flags)?;
+        let flags = [hosts.as_str(), &secrets, "--http=off"];
+        let cluster = Cluster::start_with(3, 1, Flags::of_coordinators(&flags))?;
         shop.fill(cluster.client(), people)?;
         Ok((cluster, shop))
     }

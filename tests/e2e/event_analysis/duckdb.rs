@@ -471,10 +471,7 @@ fn check(query: &Query, client: &Client, peer: &mut Peer, random: &mut StdRng) -
 
 #[test]
 fn random_analyses_equal_those_of_duckdb() -> Result<()> {
-    let Some(mut peer) = Peer::duckdb()? else {
-        println!("skipped: needs {}", Peer::NEEDS);
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::duckdb()?, Peer::NEEDS);
     let seed = test_seed();
     let test = "random_analyses_equal_those_of_duckdb";
     let _named = Named::new(command("e2e", test, seed));

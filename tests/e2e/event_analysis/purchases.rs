@@ -199,10 +199,7 @@ impl Comparison<'_> {
 
 #[test]
 fn every_feature_over_random_orders_equals_duckdb() -> Result<()> {
-    let Some(mut peer) = Peer::duckdb()? else {
-        println!("skipped: needs {}", Peer::NEEDS);
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::duckdb()?, Peer::NEEDS);
     let seed = test_seed();
     let _named = Named::new(command(
         "e2e",

@@ -100,10 +100,8 @@ fn mall_gets_connectors_that_read_neither_staff_nor_passwords() -> Result<()> {
 
 #[test]
 fn the_commands_of_the_guide_import_a_database() -> Result<()> {
-    let (Some(database), Some(python)) = (Postgres::start()?, Python::prepare()?) else {
-        println!("skipped: needs {NEEDS}, and {}", Postgres::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(Postgres::start()?, Postgres::NEEDS);
+    let python = or_skip!(Python::prepare()?, NEEDS);
     database.run(POSTGRES_SHOP)?;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/reference/guides.py");
     let program = binary()?.to_string_lossy().into_owned();
@@ -146,10 +144,7 @@ fn a_hundred_tables_are_proposed_from_samples() -> Result<()> {
 
 #[test]
 fn postgres_is_imported_after_a_rollback_and_a_second_run_reads_new_rows() -> Result<()> {
-    let Some(database) = Postgres::start()? else {
-        println!("skipped: needs {}", Postgres::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(Postgres::start()?, Postgres::NEEDS);
     database.run(POSTGRES_SHOP)?;
     let server = Server::start_with(&["--channel-hosts=127.0.0.1"])?;
     let client = server.client();
@@ -202,10 +197,7 @@ fn postgres_is_imported_after_a_rollback_and_a_second_run_reads_new_rows() -> Re
 
 #[test]
 fn an_import_waits_for_recent_rows_and_fails_if_none_can_be_read() -> Result<()> {
-    let Some(database) = Postgres::start()? else {
-        println!("skipped: needs {}", Postgres::NEEDS);
-        return Ok(());
-    };
+    let database = or_skip!(Postgres::start()?, Postgres::NEEDS);
     database.run(POSTGRES_SHOP)?;
     database.run("ALTER TABLE orders ADD updated_at timestamptz DEFAULT now() + interval '1 h'")?;
     let server = Server::start_with(&["--channel-hosts=127.0.0.1"])?;

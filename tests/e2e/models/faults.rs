@@ -6,9 +6,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 use tagma_core::time::{parse_date, print_date};
-use tagma_tests::harness::{
-    Client, Cluster, Flags, Gate, Gates, Ground, has_crash_points, wait_until,
-};
+use tagma_tests::harness::{Client, Cluster, Flags, Gate, Gates, Ground, wait_until};
 
 use crate::cluster::held_twice;
 
@@ -30,10 +28,7 @@ const RUN: [&str; 5] = ["tag", "run", "--force", "--as-of", "2025-03-01T06:00:00
 
 #[test]
 fn a_failure_during_training_publishes_the_same_scores_once_or_nothing() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let gates = Gates::new()?;
     let ground = Ground {
         variables: vec![("TAGMA_FAILPOINTS".to_owned(), gates.setting(&[POINT]))],

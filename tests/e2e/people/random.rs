@@ -9,12 +9,12 @@ use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
-use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Cluster, Flags, Refused, wait_until, write_file};
 
 use super::oracle::{Act, Id, Oracle};
 use super::rows::{Row, Worker};
 use crate::known_orders::tables;
+use crate::shard_counts::over_shard_counts;
 
 const STEPS: u32 = 200;
 
@@ -50,18 +50,7 @@ struct Settled {
 
 #[test]
 fn every_row_has_one_living_holder_at_every_index() -> Result<()> {
-    let seed = test_seed();
-    let test = "every_row_has_one_living_holder_at_every_index";
-    let command = command("e2e", test, seed);
-    println!("repeat with: {command}");
-    let lives = [1, 3, 8].map(|shards| thread::spawn(move || live(shards, seed)));
-    // All have to end, also after an error, so that no process outlives the test.
-    let ended = lives.map(JoinHandle::join);
-    for life in ended {
-        let life = life.map_err(|_| anyhow!("a thread panicked"))?;
-        life.with_context(|| format!("repeat with: {command}"))?;
-    }
-    Ok(())
+    over_shard_counts("every_row_has_one_living_holder_at_every_index", live)
 }
 
 fn live(shards: u16, seed: u64) -> Result<()> {

@@ -2,8 +2,9 @@
 
 use anyhow::Result;
 use serde_json::{Value, json};
+use tagma_tests::harness::Peer;
 
-use super::shop::{Shop, number, start_peer};
+use super::shop::{Shop, number};
 
 /// The published models use weeks.
 const WEEK: f64 = 7.0;
@@ -47,9 +48,7 @@ fn check_parameters(report: &Value, published: &str) -> Result<()> {
 
 #[test]
 fn cdnow_has_the_published_parameters_and_the_forecasts_of_lifetimes() -> Result<()> {
-    let Some(mut peer) = start_peer()? else {
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::predictions()?, Peer::NEEDS);
     let shop = Shop::start(3)?;
     shop.load_purchases(&mut peer, "sample", TODAY, "kept")?;
     let documents = MODELS.map(|(model, _)| VALUES.map(|value| document(model, value)));

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tagma_tests::harness::Peer;
 
-use super::shop::{Shop, number, start_peer};
+use super::shop::{Shop, number};
 
 /// The number of random events that are predicted on each data set.
 const LOTTERIES: usize = 10;
@@ -131,9 +131,7 @@ fn check_random_labels(shop: &Shop, peer: &mut Peer, data: &str, today: &str) ->
 }
 
 fn compare_all(data: &str, predictions: [Prediction; 2]) -> Result<()> {
-    let Some(mut peer) = start_peer()? else {
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::predictions()?, Peer::NEEDS);
     let (shop, today) = (Shop::start(3)?, predictions[0].today);
     shop.load_purchases(&mut peer, data, today, "kept")?;
     shop.apply(&predictions.map(Prediction::document).join("---\n"))?;
@@ -176,9 +174,7 @@ fn results_of(shop: &Shop, tag: &str) -> Result<[Value; 3]> {
 
 #[test]
 fn later_rows_and_the_number_of_shards_change_no_feature_and_no_score() -> Result<()> {
-    let Some(mut peer) = start_peer()? else {
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::predictions()?, Peer::NEEDS);
     let documents = [
         CDNOW_PURCHASE.document(),
         CDNOW_LAPSE.document(),

@@ -14,15 +14,6 @@ pub(super) struct Shop {
     pub(super) client: Client,
 }
 
-/// `None`, after a `skipped` line, on a machine without Python.
-pub(super) fn start_peer() -> Result<Option<Peer>> {
-    let peer = Peer::predictions()?;
-    if peer.is_none() {
-        println!("skipped: needs {}", Peer::NEEDS);
-    }
-    Ok(peer)
-}
-
 /// The number at a JSON pointer.
 pub(super) fn number(json: &Value, pointer: &str) -> Result<f64> {
     let found = json.pointer(pointer).and_then(Value::as_f64);

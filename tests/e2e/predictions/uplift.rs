@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde_json::json;
 use tagma_tests::harness::Peer;
 
-use super::shop::{Shop, number, start_peer};
+use super::shop::{Shop, number};
 
 /// Names the experiment's CSV file, which no package includes.
 const FILE_VARIABLE: &str = "TAGMA_HILLSTROM";
@@ -76,9 +76,7 @@ fn hillstrom_is_ranked_as_well_as_by_two_models_of_scikit_learn() -> Result<()> 
         println!("skipped: needs Hillstrom's CSV file in {FILE_VARIABLE}");
         return Ok(());
     };
-    let Some(mut peer) = start_peer()? else {
-        return Ok(());
-    };
+    let mut peer = or_skip!(Peer::predictions()?, Peer::NEEDS);
     let shop = open(&mut peer, &file, 3)?;
     let mut documents = vec![document("of_few", "line < 1500")];
     for split in 0..SPLITS {

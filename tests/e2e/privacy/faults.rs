@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use serde_json::json;
-use tagma_tests::harness::{Cluster, Flags, Server, has_crash_points, wait_until, write_file};
+use tagma_tests::harness::{Cluster, Flags, Server, wait_until, write_file};
 
 use super::{
     decode::find_markers,
@@ -31,10 +31,7 @@ fn crash(server: &mut Server, point: &str, command: &str) -> Result<()> {
 
 #[test]
 fn kills_during_a_rewrite_lose_no_tag_value_and_leave_no_erased_one() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = shop()?;
     // The first two points are passed for the former holder's values too, without a purge.
     for (point, command) in [
@@ -57,10 +54,7 @@ fn kills_during_a_rewrite_lose_no_tag_value_and_leave_no_erased_one() -> Result<
 
 #[test]
 fn kills_during_the_removal_of_expired_rows_change_no_answer() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     for (seed, point) in (0..).zip([
         "commit.after_put",
         "commit.after_propose",

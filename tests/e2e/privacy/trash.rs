@@ -5,7 +5,7 @@ use std::thread;
 
 use anyhow::{Result, anyhow, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Server, has_crash_points};
+use tagma_tests::harness::{Client, Server};
 
 use super::{
     decode::marker,
@@ -158,10 +158,7 @@ fn rows_tables_and_anonymous_people_are_removed_when_the_grace_period_ends() -> 
 
 #[test]
 fn a_clock_that_was_a_year_ahead_hides_no_row_after_its_correction() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = Server::start()?;
     let client = server.client().clone();
     let table = "identifier: member\n---\nidentifier: device\n---\n\

@@ -11,10 +11,7 @@ const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/python/daily_work
 
 #[test]
 fn python_does_a_data_engineers_daily_work_and_loads_once_through_a_crash() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let files = tempfile::tempdir()?;
     let directory = files.path().to_string_lossy().into_owned();
     let mut server = Server::start_with(&["--shards=2", "--channel-file-roots", &directory])?;

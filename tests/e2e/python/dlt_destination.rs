@@ -12,10 +12,7 @@ const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/python");
 #[test]
 fn tables_equal_a_paged_api_and_a_delta_table_after_interrupted_runs() -> Result<()> {
     let pins = Path::new(DIRECTORY).join("dlt_requirements.txt");
-    let Some(python) = Python::with_pins(&pins, "python-dlt")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, "python-dlt")?, NEEDS);
     let server = Server::start_with(&["--shards=2"])?;
     let python = python.with_tagma(server.folder())?;
     let script = format!("{DIRECTORY}/dlt_sources.py");

@@ -36,10 +36,7 @@ const TAGS: [&str; 4] = ["city", "frequency", "regular", "total"];
 
 #[test]
 fn python_asks_a_server_that_describes_itself() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let server = Server::start()?;
     let client = server.client();
     define(client, server.folder())?;
@@ -92,10 +89,7 @@ fn expected(client: &Client, person: &str, contains: bool) -> Result<Value> {
 
 #[test]
 fn python_asks_in_sql_through_adbc() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let server = Server::start()?;
     let client = server.client();
     define(client, server.folder())?;

@@ -63,10 +63,7 @@ kind: sandbox
 
 #[test]
 fn pandas_is_told_what_was_loaded_and_sends_each_row_once() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let server = Server::start()?;
     let (client, folder) = (server.client(), server.folder());
     let file = |name: &str, text: &str| {

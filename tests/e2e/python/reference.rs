@@ -12,10 +12,7 @@ const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/reference");
 #[test]
 fn the_references_are_current_and_the_examples_match_the_schema() -> Result<()> {
     let pins = Path::new(SCRIPTS).join("requirements.txt");
-    let Some(python) = Python::with_pins(&pins, "python-reference")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, "python-reference")?, NEEDS);
     let program = binary()?.to_string_lossy().into_owned();
     python.run(&[&format!("{SCRIPTS}/generate.py"), &program, "--check"])?;
     python.run(&[&format!("{SCRIPTS}/examples.py")])?;
@@ -25,10 +22,7 @@ fn the_references_are_current_and_the_examples_match_the_schema() -> Result<()> 
 #[test]
 fn the_commands_of_the_readmes_and_the_guides_work() -> Result<()> {
     let pins = Path::new(SCRIPTS).join("requirements.txt");
-    let Some(python) = Python::with_pins(&pins, "python-reference")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, "python-reference")?, NEEDS);
     let program = binary()?.to_string_lossy().into_owned();
     python.run(&[&format!("{SCRIPTS}/guides.py"), &program])?;
     Ok(())

@@ -22,10 +22,7 @@ columns: {page: text}
 
 #[test]
 fn python_connects_with_tls_and_a_token_and_explains_each_failure() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let directory = tempfile::tempdir()?;
     let path = |name: &str| directory.path().join(name).to_string_lossy().into_owned();
     let ca = Authority::new(directory.path(), "ca")?;

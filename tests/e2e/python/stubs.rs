@@ -14,10 +14,7 @@ const PROTOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto");
 
 #[test]
 fn java_messages_are_generated_from_every_proto_without_hand_edits() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let out = generate(&python, &["java"], &[], "")?;
     for class in [
         "segment/v1/CountRequest",
@@ -32,10 +29,8 @@ fn java_messages_are_generated_from_every_proto_without_hand_edits() -> Result<(
 
 #[test]
 fn java_and_go_services_are_generated_from_every_proto_without_hand_edits() -> Result<()> {
-    let (Some(python), Some(plugins)) = (Python::prepare()?, Plugins::prepare()?) else {
-        println!("skipped: needs {NEEDS}, {}", plugins::NEEDS);
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
+    let plugins = or_skip!(Plugins::prepare()?, plugins::NEEDS);
     let flags = [
         plugins.flag("grpc-java", "grpc_java_plugin"),
         plugins.flag("go", "protoc-gen-go"),

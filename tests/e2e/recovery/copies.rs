@@ -17,10 +17,7 @@ fn with_journey(test: impl FnOnce(&mut Site, &mut Shop) -> Result<()>) -> Result
     let [hosts, secrets] = shop.flags();
     let coordinator = [hosts.as_str(), secrets.as_str(), "--http=off"];
     let setup = Setup {
-        flags: Flags {
-            coordinator: &coordinator,
-            worker: &[],
-        },
+        flags: Flags::of_coordinators(&coordinator),
         ..Setup::default()
     };
     Site::run(setup, |site| {

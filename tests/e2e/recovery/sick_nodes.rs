@@ -20,10 +20,7 @@ const OBSERVATION: Duration = Duration::from_secs(20);
 
 /// For a test in which no role may move, not even because the machine is busy.
 fn long_timeouts<'a>() -> Setup<'a> {
-    let flags = Flags {
-        coordinator: &["--election-timeout", "3s", "--worker-timeout", "6s"],
-        worker: &[],
-    };
+    let flags = Flags::of_coordinators(&["--election-timeout", "3s", "--worker-timeout", "6s"]);
     Setup {
         flags,
         ..Setup::default()
@@ -54,10 +51,7 @@ fn a_leader_a_follower_and_a_worker_without_the_store_step_aside() -> Result<()>
 fn a_leader_with_a_low_disk_and_a_worker_with_a_full_one_step_aside() -> Result<()> {
     let mut disks = BTreeMap::new();
     for node in ["c1", "c2", "c3", "w1"] {
-        let Some(disk) = Volume::new()? else {
-            println!("skipped: needs {}", Volume::NEEDS);
-            return Ok(());
-        };
+        let disk = or_skip!(Volume::new()?, Volume::NEEDS);
         disks.insert(node.to_owned(), disk);
     }
     let adjust = |program: &mut Program| {

@@ -70,10 +70,7 @@ fn a_new_cluster_starts_at_the_highest_level_despite_the_hold() -> Result<()> {
 fn a_cluster_under_load_rolls_forward_back_and_forward_and_is_finalized() -> Result<()> {
     let old = released_binary()?;
     let setup = Setup {
-        flags: Flags {
-            coordinator: &[HOLD, KEY_FILES],
-            worker: &[],
-        },
+        flags: Flags::of_coordinators(&[HOLD, KEY_FILES]),
         binary: Some(&old),
         ..Setup::default()
     };

@@ -1,7 +1,6 @@
 //! A table whose `guests.by` splits the orders of a purchase is corrected.
 
 use anyhow::Result;
-use tagma_tests::harness::has_crash_points;
 
 use super::shop::{Shop, expect_no_text};
 
@@ -127,10 +126,7 @@ fn a_held_dump_still_replaces_the_rows_that_were_regrouped_since() -> Result<()>
 
 #[test]
 fn regrouping_continues_after_a_kill() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     regroup_with_a_kill(TABLES)?;
     regroup_with_a_kill(EVENTS)
 }
@@ -157,10 +153,7 @@ fn regroup_with_a_kill(tables: &str) -> Result<()> {
 
 #[test]
 fn an_event_is_not_read_until_its_guests_are_regrouped() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut shop = Shop::start(&[EVENTS])?;
     load(&shop, "first.csv", &export(20, 1), "--yes")?;
     shop.server.process().stop()?;

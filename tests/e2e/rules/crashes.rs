@@ -2,17 +2,13 @@
 
 use anyhow::{Result, ensure};
 use tagma_store::CRASH_POINTS;
-use tagma_tests::harness::has_crash_points;
 
 use super::preview::{FREE, compare, foretell, start};
 use crate::undo::sight::look;
 
 #[test]
 fn a_crash_while_people_are_resolved_anew_changes_no_answer() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = start(&["--shards", "2", "--flush-rows", "50"], FREE)?;
     let (client, folder) = (server.client().clone(), server.folder().to_owned());
     let rows: String = (0..60)

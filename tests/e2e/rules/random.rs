@@ -2,16 +2,15 @@
 //! had the newest rules from the start.
 
 use std::path::Path;
-use std::thread::{self, JoinHandle};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Server, write_file};
 
 use super::preview::{FREE, Said, change, start};
+use crate::shard_counts::over_shard_counts;
 use crate::undo::files::{File, random_file};
 use crate::undo::sight::look;
 
@@ -28,17 +27,7 @@ const LINES: [&str; 5] = [
 
 #[test]
 fn people_are_as_if_the_rules_had_always_held() -> Result<()> {
-    let seed = test_seed();
-    let command = command("e2e", "people_are_as_if_the_rules_had_always_held", seed);
-    println!("repeat with: {command}");
-    let lives = [1, 3, 8].map(|shards: u16| thread::spawn(move || live(shards, seed)));
-    // All have to end, also after an error, so that no process outlives the test.
-    let ended = lives.map(JoinHandle::join);
-    for life in ended {
-        let life = life.map_err(|_| anyhow!("a thread panicked"))?;
-        life.with_context(|| format!("repeat with: {command}"))?;
-    }
-    Ok(())
+    over_shard_counts("people_are_as_if_the_rules_had_always_held", live)
 }
 
 fn live(shards: u16, seed: u64) -> Result<()> {

@@ -10,10 +10,8 @@ use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, Row, Value, WriteRequest, ingest_service_client::IngestServiceClient,
     value::Kind,
 };
-use tagma_proto::pb::segment::v1::{
-    CountRequest, ReadAt, segment_service_client::SegmentServiceClient,
-};
-use tagma_tests::harness::wait_until;
+use tagma_proto::pb::segment::v1::{ReadAt, segment_service_client::SegmentServiceClient};
+use tagma_tests::harness::{count_of, wait_until};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 use tonic::{Code, Response, Status};
@@ -117,14 +115,11 @@ fn row(sequence: u64) -> Row {
 }
 
 async fn count(channel: &GrpcChannel) -> Result<u64> {
-    let request = CountRequest {
-        expression: Some("TRUE".to_owned().into()),
-        at: Some(ReadAt {
-            linearizable: true,
-            ..ReadAt::default()
-        }),
-        ..CountRequest::default()
+    let at = ReadAt {
+        linearizable: true,
+        ..ReadAt::default()
     };
+    let request = count_of("TRUE", Some(at));
     let count = async || {
         let mut segments = SegmentServiceClient::new(channel.clone());
         segments.count(request.clone()).await

@@ -76,12 +76,7 @@ impl Pods {
                     .iter()
                     .map(|(flag, value)| format!("--{flag}={value}")),
             );
-            let program = Program {
-                name: name.to_owned(),
-                arguments,
-                variables: Vec::new(),
-                log: self.path(&format!("{name}.log")).into(),
-            };
+            let program = Program::new(name, arguments, self.path(&format!("{name}.log")).into());
             let process = Process::start(&program, None)?;
             self.running.insert(name.to_owned(), process);
         }

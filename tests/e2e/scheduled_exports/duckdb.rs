@@ -22,10 +22,7 @@ const CONDITIONS: [&str; 8] = [
 
 #[test]
 fn duckdb_gets_the_same_counts() -> Result<()> {
-    let Some(mut duckdb) = Peer::duckdb()? else {
-        println!("skipped: needs {}", Peer::NEEDS);
-        return Ok(());
-    };
+    let mut duckdb = or_skip!(Peer::duckdb()?, Peer::NEEDS);
     let shop = Shop::open(CUSTOMERS)?;
     shop.apply(&shop.export(""))?;
     shop.run("export run lake")?;

@@ -10,8 +10,7 @@ use std::{
 
 use anyhow::{Context, Result, anyhow, ensure};
 use tagma_tests::harness::{
-    Authority, Client, Gates, Process, Program, free_address, has_crash_points, wait_until,
-    write_file,
+    Authority, Client, Gates, Process, Program, free_address, wait_until, write_file,
 };
 use tokio::runtime::Runtime;
 use tokio_postgres::Client as Session;
@@ -45,10 +44,7 @@ struct Nodes {
 
 #[test]
 fn exports_and_sessions_outlive_the_leader() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let directory = tempfile::tempdir()?;
     let mut nodes = Nodes::start(directory.path())?;
     check(&mut nodes).map_err(|error| {

@@ -5,16 +5,13 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use tagma_tests::harness::{Server, has_crash_points};
+use tagma_tests::harness::Server;
 
 use crate::shop::{Expected, Step, check, define, steps};
 
 #[test]
 fn what_a_crash_has_left_behind_is_deleted() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let flags = ["--clean-interval", "20ms", "--clean-window", "1ms"];
     let mut server = Server::start_with(&flags)?;
     define(server.client(), server.folder())?;

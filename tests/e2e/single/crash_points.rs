@@ -13,7 +13,7 @@ use std::thread::{self, JoinHandle};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
 use tagma_store::CRASH_POINTS;
-use tagma_tests::harness::{Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Server, wait_until};
 
 use crate::shop::{Expected, Step, check, steps};
 
@@ -76,10 +76,7 @@ type Fired = (&'static str, u64);
 
 #[test]
 fn a_crash_at_any_point_changes_no_answer() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let ways = WAYS.map(|way| thread::spawn(move || through(way)));
     // All have to end, also after an error, so that no server outlives the test.
     let ended = ways.map(JoinHandle::join);

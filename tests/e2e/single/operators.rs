@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Client, Server, wait_until};
 
 use crate::known_orders::{TAGS, tables};
 
@@ -241,10 +241,7 @@ fn an_identifier_leaves_quarantine() -> Result<()> {
 
 #[test]
 fn killed_between_decision_and_landing_rows_move_all_the_same() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut world = World::start()?;
     world.load(&["p1,,10"])?;
     world.load(&[",c1,100"])?;

@@ -130,10 +130,7 @@ async fn credentials_that_are_wrong_are_said_to_be_and_never_shown() -> Result<(
 fn a_node_starts_although_its_first_probe_is_denied() -> Result<()> {
     let bucket = BucketServer::start("tagma")?;
     bucket.faults().next(&Method::PUT, [Fault::Denied]);
-    let flags = Flags {
-        coordinator: &[],
-        worker: &[],
-    };
+    let flags = Flags::default();
     let cluster = Cluster::start_adjusted((1, 1), flags, &|program| {
         program.arguments.extend(bucket.flags());
         program.variables.extend(BucketServer::variables());

@@ -283,12 +283,9 @@ fn a_running_stream_fills_a_column_that_is_added_to_its_table() -> Result<()> {
         broker.address(),
         client.endpoint()
     );
-    let program = Program {
-        name: "tagma stream kafka".to_owned(),
-        arguments: line.split(' ').map(str::to_owned).collect(),
-        log: server.folder().join("stream.log"),
-        variables: Vec::new(),
-    };
+    let arguments = line.split(' ').map(str::to_owned).collect();
+    let log = server.folder().join("stream.log");
+    let program = Program::new("tagma stream kafka", arguments, log);
     let mut process = Process::start(&program, None)?;
     send(1);
     has_rows(client, "orders", &["id"], &["a 1"])?;

@@ -9,13 +9,9 @@ use crate::python::environment::{NEEDS, Python};
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/streams/peers");
 
-#[allow(clippy::print_stdout, reason = "the test runner looks for this line")]
 fn run(script: &str, pins: &str, environment: &str) -> Result<()> {
     let pins = Path::new(SCRIPTS).join(pins);
-    let Some(python) = Python::with_pins(&pins, environment)? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(&pins, environment)?, NEEDS);
     let directory = tempfile::tempdir()?;
     let authority = Authority::new(directory.path(), "ca")?;
     authority.issue("broker")?;

@@ -8,10 +8,7 @@ use crate::python::environment::{NEEDS, Python};
 
 #[test]
 fn python_streams_rows_and_goes_on_where_it_stood() -> Result<()> {
-    let Some(python) = Python::prepare()? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::prepare()?, NEEDS);
     let server = Server::start()?;
     declare(&server)?;
     let client = server.client();

@@ -32,12 +32,7 @@ pub(super) fn arguments(broker: &Broker) -> Vec<String> {
 pub(super) fn start(broker: &Broker, client: &Client, folder: &Path) -> Result<Process> {
     let mut arguments = arguments(broker);
     arguments.extend(["--endpoint".to_owned(), client.endpoint().to_owned()]);
-    let program = Program {
-        name: "tagma stream kafka".to_owned(),
-        arguments,
-        log: folder.join("stream.log"),
-        variables: Vec::new(),
-    };
+    let program = Program::new("tagma stream kafka", arguments, folder.join("stream.log"));
     Process::start(&program, None)
 }
 

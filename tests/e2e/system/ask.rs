@@ -11,6 +11,7 @@ use tagma_proto::pb::segment::v1::{
 };
 use tagma_tests::findings::{Difference, smallest};
 use tagma_tests::generate::Question;
+use tagma_tests::harness::count_of;
 use tagma_tests::oracle::LeafWhy;
 
 use super::fault::Fault;
@@ -225,11 +226,7 @@ impl Site<'_> {
             timezone: when.zone.name().to_owned(),
             ..ReadAt::default()
         };
-        let request = CountRequest {
-            expression: Some(print(expr).into()),
-            at: Some(at),
-            waterfall: false,
-        };
+        let request = count_of(&print(expr), Some(at));
         let world = &self.history.world;
         // A segment that it names may be gone by now.
         let moment = self.moments.world_at(u64::MAX);

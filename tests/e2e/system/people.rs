@@ -6,8 +6,9 @@ use anyhow::{Context, Result, ensure};
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::datatypes::Int64Type;
 use tagma_core::OneId;
-use tagma_proto::pb::segment::v1::{CountRequest, MembersRequest, ReadAt};
+use tagma_proto::pb::segment::v1::{MembersRequest, ReadAt};
 use tagma_tests::generate::history::person;
+use tagma_tests::harness::count_of;
 
 use super::site::Site;
 
@@ -134,11 +135,7 @@ impl Site<'_> {
                 if !(first..=served).contains(&index) || !is_settled {
                     continue;
                 }
-                let request = CountRequest {
-                    expression: Some("TRUE".to_owned().into()),
-                    at: Some(at(index)),
-                    waterfall: false,
-                };
+                let request = count_of("TRUE", Some(at(index)));
                 let found = self.line.count(request)?;
                 let world = self.moments.world_at(index);
                 let people = self.history.world.population(world).len() as u64;

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use tagma_core::LogIndex;
-use tagma_proto::pb::segment::v1::{CountRequest, ReadAt};
+use tagma_proto::pb::segment::v1::ReadAt;
 use tagma_tests::generate::history::History;
-use tagma_tests::harness::Client;
+use tagma_tests::harness::{Client, count_of};
 
 use super::line::Line;
 use super::moments::Moments;
@@ -94,11 +94,7 @@ impl<'h> Site<'h> {
             at_least: Some(self.moments.last()),
             ..ReadAt::default()
         };
-        let request = CountRequest {
-            expression: Some("TRUE".to_owned().into()),
-            at: Some(at),
-            waterfall: false,
-        };
+        let request = count_of("TRUE", Some(at));
         Ok(self.line.count(request)?.log_index)
     }
 }

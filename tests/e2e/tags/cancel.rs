@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Gates, Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Gates, Server, wait_until};
 
 use super::shop::Shop;
 
@@ -22,10 +22,7 @@ fn run_of(shop: &Shop, number: u64) -> Result<Value> {
 
 #[test]
 fn a_cancelled_run_changes_nothing() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     // Cleanup deletes what a shard writes after the cancellation.
     let flags = ["--shards=2", "--clean-interval=100ms", "--clean-window=1s"];
     let mut shop = Shop::over(Server::start_with(&flags)?, SPENT)?;

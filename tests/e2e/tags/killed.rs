@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use tagma_store::CRASH_POINTS;
-use tagma_tests::harness::{Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Server, wait_until};
 
 use super::shop::Shop;
 
@@ -31,10 +31,7 @@ fn versions(shop: &Shop) -> Result<usize> {
 
 #[test]
 fn a_killed_run_publishes_once_or_not_at_all_and_leaves_no_file() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut shop = Shop::over(Server::start_with(&FLAGS)?, SPENT)?;
     shop.sell(&["a,2026-01-01,soap,3", "b,2026-01-01,soap,4"].map(str::to_owned))?;
     shop.client().ask(&["tag", "run", "--force"])?;

@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Server, has_crash_points, wait_until};
+use tagma_tests::harness::{Server, wait_until};
 
 use super::shop::Shop;
 
@@ -96,10 +96,7 @@ fn due_tags_run_by_themselves_in_the_order_in_which_they_read() -> Result<()> {
 
 #[test]
 fn a_due_run_that_dies_is_begun_again_and_counts_once() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     for point in ["publish.before_propose", "publish.after_propose"] {
         let mut shop = Shop::over(Server::start_with(&["--shards", "2"])?, "")?;
         shop.sell(&["a,2026-01-01,soap,3".to_owned()])?;

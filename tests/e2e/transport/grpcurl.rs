@@ -9,10 +9,10 @@ use crate::conda::find_or_install;
 
 #[test]
 fn grpcurl_shows_the_code_the_message_and_the_detail() -> Result<()> {
-    let Some(grpcurl) = find_or_install("grpcurl", "grpcurl")? else {
-        println!("skipped: needs grpcurl, or micromamba to install it");
-        return Ok(());
-    };
+    let grpcurl = or_skip!(
+        find_or_install("grpcurl", "grpcurl")?,
+        "grpcurl, or micromamba to install it"
+    );
     let server = Server::start()?;
     let address = server.client().endpoint().trim_start_matches("http://");
     let output = Command::new(grpcurl)

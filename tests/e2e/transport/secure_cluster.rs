@@ -9,10 +9,11 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 use tagma_proto::channel::{GrpcChannel, was_refused};
 use tagma_proto::from_status;
-use tagma_proto::pb::segment::v1::{CountRequest, segment_service_client::SegmentServiceClient};
+use tagma_proto::pb::segment::v1::segment_service_client::SegmentServiceClient;
 use tagma_proto::pb::tag::v1::{DeleteRequest, tag_service_client::TagServiceClient};
 use tagma_tests::harness::{
-    Authority, Client, Process, Program, free_address, wait_for_ok, wait_until, write_file,
+    Authority, Client, Process, Program, count_of, free_address, wait_for_ok, wait_until,
+    write_file,
 };
 use tokio::runtime::Runtime;
 use tonic::{Code, Request, Status, body::Body};
@@ -72,14 +73,8 @@ async fn check_ports(cluster: &Cluster) -> Result<()> {
 
 fn check_traces(cluster: &Cluster, collector: &Collector, runtime: &Runtime) -> Result<()> {
     let channel = cluster.client_ca.channel(&cluster.client_urls[0])?;
-    let count = CountRequest {
-        expression: Some(
-            "EXISTS (SELECT 1 FROM visits WHERE city = 'Atlantis')"
-                .to_owned()
-                .into(),
-        ),
-        ..CountRequest::default()
-    };
+    let visited = "EXISTS (SELECT 1 FROM visits WHERE city = 'Atlantis')";
+    let count = count_of(visited, None);
     let response = runtime.block_on(SegmentServiceClient::new(channel).count(traced(count, 1)?))?;
     let id = response.metadata().get("x-request-id");
     assert_eq!(id.context("no request id")?, "request-1");
@@ -201,12 +196,7 @@ impl Cluster {
                 "--trace-sample=0".to_owned(),
             ]);
             arguments.extend([flags, &node_flags].concat());
-            Program {
-                name: name.to_owned(),
-                arguments,
-                variables: Vec::new(),
-                log: directory.join(format!("{name}.log")),
-            }
+            Program::new(name, arguments, directory.join(format!("{name}.log")))
         };
         let [first, second, worker] = &urls;
         let flags = [client_flags, vec![format!("--key={}", key.display())]].concat();

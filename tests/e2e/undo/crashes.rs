@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use tagma_store::CRASH_POINTS;
-use tagma_tests::harness::{Server, has_crash_points};
+use tagma_tests::harness::Server;
 
 use super::files::DEFINITIONS;
 use super::sight::look;
@@ -15,10 +15,7 @@ fn rows(numbers: std::ops::Range<u32>, known_by: impl Fn(u32) -> String) -> Stri
 
 #[test]
 fn a_crash_while_a_load_is_undone_changes_no_answer() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let mut server = Server::start_with(&["--shards", "2", "--flush-rows", "50"])?;
     let folder = server.folder().to_owned();
     server.apply(DEFINITIONS)?;

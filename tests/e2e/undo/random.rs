@@ -2,16 +2,16 @@
 //! with kills in between: compared with a cluster that was only given the files that are left.
 
 use std::path::Path;
-use std::thread::{self, JoinHandle};
+use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Server, write_file};
 
 use super::files::{DEFINITIONS, File, random_file};
 use super::sight::look;
+use crate::shard_counts::over_shard_counts;
 
 const STEPS: usize = 45;
 
@@ -20,17 +20,7 @@ const COMPARE: usize = 15;
 
 #[test]
 fn undone_files_leave_no_trace() -> Result<()> {
-    let seed = test_seed();
-    let command = command("e2e", "undone_files_leave_no_trace", seed);
-    println!("repeat with: {command}");
-    let lives = [1, 3, 8].map(|shards: u16| thread::spawn(move || live(shards, seed)));
-    // All have to end, also after an error, so that no process outlives the test.
-    let ended = lives.map(JoinHandle::join);
-    for life in ended {
-        let life = life.map_err(|_| anyhow!("a thread panicked"))?;
-        life.with_context(|| format!("repeat with: {command}"))?;
-    }
-    Ok(())
+    over_shard_counts("undone_files_leave_no_trace", live)
 }
 
 /// A cluster and the files that are loaded: (ID, file), in the order of loading.

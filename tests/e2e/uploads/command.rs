@@ -11,7 +11,12 @@ pub(super) struct Shell<'a> {
     pub(super) token: Option<&'a str>,
 }
 
-impl Shell<'_> {
+impl<'a> Shell<'a> {
+    pub(super) fn anonymous(server: &'a Server) -> Self {
+        let token = None;
+        Self { server, token }
+    }
+
     pub(super) fn write(&self, name: &str, text: &str) -> Result<()> {
         self.server.file(name, text).map(drop)
     }

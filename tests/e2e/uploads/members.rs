@@ -48,10 +48,7 @@ async fn an_upload_keeps_members_apart_and_lists_their_shared_phone() -> Result<
     let report = files.load(&id, target).await?;
     assert_eq!(report.unique_type, "member");
     assert_eq!(report.joined, 0);
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     assert_eq!(shell.totals("members")?, "3,15027");
 
     let mut identity = IdentityServiceClient::new(connect(client.endpoint())?);
@@ -74,10 +71,7 @@ async fn an_upload_keeps_members_apart_and_lists_their_shared_phone() -> Result<
 async fn a_load_reports_joined_members_and_the_offered_documents_separate_them() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     shell.write("members.csv", MEMBERS)?;
     let types =
         "{identifier: phone, region: CN, priority: 1}\n---\n{identifier: member, priority: 2}";

@@ -14,10 +14,7 @@ const OTHER_RECORD: &str = "1 of its rows would replace an earlier row of anothe
 #[test]
 fn a_detected_key_counts_an_order_once_and_hides_no_other_row() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let write = |name: &str, rows: &str| shell.write(name, &format!("{HEADER}{rows}"));
     write("first.csv", "1,a,2026-03-01,10\n2,b,2026-03-02,20\n")?;
     let create = "--id member --time paid_at --create";
@@ -67,10 +64,7 @@ fn a_detected_key_counts_an_order_once_and_hides_no_other_row() -> Result<()> {
 #[test]
 fn a_long_export_is_compared_with_the_orders_inside_and_outside_its_period() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let write = |name: &str, numbers: Range<u32>, last: &str| {
         let order = |n: u32| format!("N{n},m{},2026-03-{:02},10\n", n % 50, 1 + n / 100);
         let rows = String::from_iter(numbers.rev().map(order));
@@ -93,10 +87,7 @@ fn a_long_export_is_compared_with_the_orders_inside_and_outside_its_period() -> 
 #[test]
 fn a_detected_key_hides_no_order_of_another_store() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     for (store, first) in [("north", 1), ("south", 30)] {
         let rows = (first..first + 30).map(|order| format!("{order},a,2026-03-01,1,{store}\n"));
         let rows = String::from_iter(rows).replace("30,a,", "30,,");
@@ -114,10 +105,7 @@ fn a_detected_key_hides_no_order_of_another_store() -> Result<()> {
 #[test]
 fn a_till_is_no_member_number_and_a_shared_address_is_reported() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let rows = (0..6).map(|row| format!("T{},{row}@example.com,1\n", row % 2));
     let rows = String::from_iter(rows);
     shell.write("sales.csv", &format!("till,email,amount\n{rows}"))?;
@@ -146,10 +134,7 @@ fn a_till_is_no_member_number_and_a_shared_address_is_reported() -> Result<()> {
 #[test]
 fn new_identifier_types_and_columns_get_the_rules_of_an_import() -> Result<()> {
     let server = Server::start_with(&["--shards", "2", "--timezone", "UTC"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let visits = "device,phone,email,member,contact,amount\n\
                   till,19900007788,ann@example.com,K1,x@example.com,1\n\
                   till,19900007788,bea@example.com,K2,x@example.com,2\n\

@@ -42,10 +42,7 @@ fn figure(result: &Value, name: &str) -> Result<[Option<f64>; 2]> {
 #[test]
 fn a_dry_run_changes_nothing_and_predicts_the_measured_effect() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     shell.write("first.csv", FIRST)?;
     shell.write("second.csv", SECOND)?;
     shell.write("purchase.yaml", PURCHASE)?;
@@ -93,10 +90,7 @@ fn a_dry_run_changes_nothing_and_predicts_the_measured_effect() -> Result<()> {
 #[test]
 fn a_load_of_one_row_makes_three_queries() -> Result<()> {
     let server = Server::start_with(&["--shards", "1"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let table = "{identifier: member, priority: 1}\n---\n\
                  {table: visits, kind: events, time: at, identifiers: {member: member}}";
     shell.write("visits.yaml", table)?;
@@ -207,10 +201,7 @@ async fn the_second_export_of_a_clinic_needs_only_the_proposed_settings() -> Res
             assert_eq!(after, Some(rows), "{name}");
         }
     }
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     assert_eq!(shell.totals("members")?, "22,6600");
     assert_eq!(shell.totals("till")?, "420,42000");
     let sessions = "(SELECT remaining AS amount FROM cards) AS sessions";

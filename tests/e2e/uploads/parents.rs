@@ -15,10 +15,7 @@ const ORDERS: &str = "--table orders --kind keyed --key id --id customer --time 
 #[test]
 fn a_load_creates_a_child_and_reports_guests_and_waiting_rows() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let header = "id,customer,day\n";
     let orders = "1,ann,2026-03-01\n2,,2026-03-02\nA3,bob,2026-03-03\n";
     shell.write("orders.csv", &format!("{header}{orders}"))?;
@@ -70,10 +67,7 @@ fn a_load_creates_a_child_and_reports_guests_and_waiting_rows() -> Result<()> {
 #[test]
 fn a_detected_key_that_repeats_in_any_file_creates_no_table() -> Result<()> {
     let server = Server::start()?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     shell.write("orders.csv", "id,customer,day\n1,ann,2026-03-01\n")?;
     shell.json(&format!("load orders.csv {ORDERS} --key-scope table"))?;
     let flags = "--table items --create --parent orders --on order_id";

@@ -22,10 +22,7 @@ sources:
 #[test]
 fn a_new_status_is_classified_by_its_wording_or_holds_its_file() -> Result<()> {
     let server = Server::start()?;
-    let shell = Shell {
-        server: &server,
-        token: None,
-    };
+    let shell = Shell::anonymous(&server);
     let export = |rows: &[&str]| {
         let rows = String::from_iter(rows.iter().map(|row| format!("a,2026-03-01,{row}\n")));
         shell.write("orders.csv", &format!("member,at,id,state,amount\n{rows}"))

@@ -170,10 +170,7 @@ async fn check_library(client: &Client, browser: &mut Browser) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_link_works_on_a_follower_and_without_a_leader() -> Result<()> {
-    let flags = Flags {
-        coordinator: &["--http=127.0.0.1:0", "--link-url=https://t.example"],
-        worker: &[],
-    };
+    let flags = Flags::of_coordinators(&["--http=127.0.0.1:0", "--link-url=https://t.example"]);
     let mut cluster = Cluster::start_with(3, 1, flags)?;
     let client = cluster.client().clone();
     let links = send(&client)?;

@@ -215,10 +215,7 @@ async fn lost_repeated_and_reordered_requests_with_a_kill_give_the_shops_state()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn long_a_follower_accepts_requests_while_the_leader_is_killed() -> Result<()> {
-    let flags = Flags {
-        coordinator: &["--http=127.0.0.1:0"],
-        worker: &[],
-    };
+    let flags = Flags::of_coordinators(&["--http=127.0.0.1:0"]);
     let mut cluster = Cluster::start_with(3, 1, flags)?;
     let leader = cluster.client().status()?["leader"]
         .as_u64()
@@ -461,10 +458,7 @@ impl Drop for Gitea {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn long_the_issues_of_a_real_gitea_reach_a_table() -> Result<()> {
-    let Some(program) = find_or_install("gitea", "gitea")? else {
-        println!("skipped: needs gitea or micromamba");
-        return Ok(());
-    };
+    let program = or_skip!(find_or_install("gitea", "gitea")?, "gitea or micromamba");
     let mut server = Server::start_with(&["--shards=1", "--http=127.0.0.1:0"])?;
     let mut browser = Browser::of(server.process())?;
     let settings = json!({

@@ -26,10 +26,7 @@ const PINS: &str = concat!(
 
 #[test]
 fn the_official_sdk_goes_from_a_tag_search_to_a_saved_draft() -> Result<()> {
-    let Some(python) = Python::with_pins(Path::new(PINS), "python-mcp")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(Path::new(PINS), "python-mcp")?, NEEDS);
     let mut store = shoppers::open()?;
     let marketer = store.session(&["--role", "marketer"])?;
     let url = Assistant::of(store.server.process(), &marketer)?.url;
@@ -49,10 +46,7 @@ fn the_official_sdk_goes_from_a_tag_search_to_a_saved_draft() -> Result<()> {
 
 #[test]
 fn the_official_sdk_signs_in_at_the_oidc_provider() -> Result<()> {
-    let Some(python) = Python::with_pins(Path::new(PINS), "python-mcp")? else {
-        println!("skipped: needs {NEEDS}");
-        return Ok(());
-    };
+    let python = or_skip!(Python::with_pins(Path::new(PINS), "python-mcp")?, NEEDS);
     let provider = Provider::start()?;
     provider
         .state()

@@ -9,7 +9,7 @@ use tagma_core::catalog::codec;
 use tagma_store::{ObjectKind, ObjectReader};
 use tagma_tests::{
     findings::{Named, command, test_seed},
-    harness::{Server, files_below, has_crash_points, wait_until},
+    harness::{Server, files_below, wait_until},
 };
 
 use super::history::{BY_MONTH, Shop};
@@ -89,10 +89,7 @@ impl Layout {
 
 #[test]
 fn kills_during_repartitioning_change_no_result_and_it_finishes() -> Result<()> {
-    if !has_crash_points()? {
-        println!("skipped: needs the binary with feature failpoints");
-        return Ok(());
-    }
+    skip_without_crash_points!();
     let test = "kills_during_repartitioning_change_no_result_and_it_finishes";
     let seed = test_seed();
     let repeat = command("e2e", test, seed);

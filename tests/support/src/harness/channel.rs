@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use tagma_proto::channel::{GrpcChannel, boxed};
+use tagma_proto::pb::segment::v1::{CountRequest, ReadAt};
 use tonic::Request;
 use tonic::transport::Channel;
 
@@ -11,6 +12,15 @@ use tonic::transport::Channel;
 /// The URL is invalid, or no server listens there.
 pub async fn open_channel(url: String) -> Result<GrpcChannel> {
     Ok(boxed(Channel::from_shared(url)?.connect().await?))
+}
+
+/// A request for the number of people who match `expression`.
+pub fn count_of(expression: &str, at: Option<ReadAt>) -> CountRequest {
+    CountRequest {
+        expression: Some(expression.to_owned().into()),
+        at,
+        waterfall: false,
+    }
 }
 
 /// A request that carries the bearer token, if there is one.

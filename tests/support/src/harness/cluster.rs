@@ -37,6 +37,16 @@ pub struct Flags<'a> {
     pub worker: &'a [&'a str],
 }
 
+impl<'a> Flags<'a> {
+    /// Extra flags for the coordinators only.
+    pub fn of_coordinators(coordinator: &'a [&'a str]) -> Self {
+        Self {
+            coordinator,
+            worker: &[],
+        }
+    }
+}
+
 #[derive(Debug)]
 struct Member {
     program: Program,

@@ -24,7 +24,7 @@ mod wait;
 
 pub use binary::{binary, clock_at, has_crash_points};
 pub use certificates::{Authority, Identity};
-pub use channel::{open_channel, request_with_token};
+pub use channel::{count_of, open_channel, request_with_token};
 pub use client::{Client, Refused, words};
 pub use cluster::{Cluster, Flags};
 pub use cpu_limit::CpuLimit;

@@ -30,6 +30,16 @@ pub struct Program {
 }
 
 impl Program {
+    /// A program without environment variables of its own.
+    pub fn new(name: &str, arguments: Vec<String>, log: PathBuf) -> Self {
+        Self {
+            name: name.to_owned(),
+            arguments,
+            variables: Vec::new(),
+            log,
+        }
+    }
+
     /// The last word of its name: `w1` of `worker w1`.
     pub fn short_name(&self) -> &str {
         self.name.rsplit(' ').next().unwrap_or(&self.name)
