@@ -169,7 +169,7 @@ impl Script {
         query: Box<Query>,
     ) -> Result<(), Error> {
         let (prefix, table) = split(name);
-        let database = prefix.or((!is_temporary_view).then(|| self.database.clone()));
+        let database = prefix.or((!is_temporary_view).then(|| self.current_database()));
         let view = format!("{}${table}", database.unwrap_or_default());
         // Spark would also change the views that read the first definition.
         if self.views.iter().any(|own| own.alias.name.value == view) {
@@ -194,10 +194,19 @@ impl Script {
         Ok(())
     }
 
+    fn current_database(&self) -> String {
+        if self.database.is_empty() {
+            return "default".to_owned();
+        }
+        self.database.clone()
+    }
+
     /// The view of the script that `name` refers to at this point.
     fn view_called(&self, name: &ObjectName) -> Option<String> {
         let (prefix, table) = split(name);
-        let databases = prefix.map_or(vec![String::new(), self.database.clone()], |own| vec![own]);
+        let databases = prefix.map_or(vec![String::new(), self.current_database()], |own| {
+            vec![own]
+        });
         let mut views = databases.iter().map(|own| format!("{own}${table}"));
         views.find(|view| self.existing.contains(view))
     }

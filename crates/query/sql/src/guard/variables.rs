@@ -3,7 +3,7 @@
 //! Like a scheduler, this writes the value into the SQL before it is parsed. A variable therefore
 //! is a literal, and works wherever one does: after `DATE`, or compared with a column of any type.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use regex::{Match, Regex};
@@ -89,12 +89,13 @@ pub(super) fn bind(
         Some(SqlDialect::Spark) if sql.contains(';') => &apply_settings(sql)?,
         _ => sql,
     };
-    let groups = BTreeSet::from_iter(GROUP.captures_iter(sql).map(|group| group[1].to_owned()));
     let mut has_dates = false;
     let bound = replace(sql, dialect, &mut |found, position| {
         let name = name_of(found.as_str());
         let is_in_string = position == Position::InString;
-        if is_in_string && (in_strings == InStrings::Text || groups.contains(&name)) {
+        if is_in_string
+            && (in_strings == InStrings::Text || follows_group(&sql[..found.start()], &name))
+        {
             return Ok(None);
         }
         let Some(date) = date(&name, today) else {
@@ -116,6 +117,17 @@ pub(super) fn bind(
         }))
     })?;
     Ok((bound, has_dates))
+}
+
+/// Whether the string at the end of `sql` directly follows a pattern that has the group `name`.
+fn follows_group(sql: &str, name: &str) -> bool {
+    let mut parts = sql.rsplitn(3, ['\'', '"']).skip(1);
+    let (Some(separator), Some(before)) = (parts.next(), parts.next()) else {
+        return false;
+    };
+    let start = before.rfind(&sql[before.len()..=before.len()]).unwrap_or(0);
+    let mut groups = GROUP.captures_iter(&before[start..]);
+    separator.trim_start().starts_with(',') && groups.any(|group| &group[1] == name)
 }
 
 /// Adds an unused window over `today()`. Planning ignores it, but every analysis of the tree finds
