@@ -25,7 +25,8 @@ def in_category(category: str) -> str:
 
 
 def define(journey: Journey, documents: dict[str, dict[str, object]]) -> pd.DataFrame:
-    texts = (json.dumps({"tag": name, "refresh": "manual"} | keys) for name, keys in documents.items())
+    manual = {"refresh": "manual"}
+    texts = (json.dumps({"tag": name} | manual | keys) for name, keys in documents.items())
     journey.define("\n---\n".join(texts), list(documents))
     return journey.values(list(documents)).astype(float)
 

@@ -53,7 +53,7 @@ const ACTIONS: &[(&str, &str)] = &[
     ("browse", "tag|runs"),
     ("browse", "segment|list"),
     ("browse", "table|list"),
-    ("browse", "template|list"),
+    ("browse", "get|template"),
     ("browse", "list|list"),
     ("browse", "identity|types"),
     ("browse", "explain|hobby = 'golf'"),

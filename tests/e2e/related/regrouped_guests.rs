@@ -160,18 +160,17 @@ fn an_event_is_not_read_until_its_guests_are_regrouped() -> Result<()> {
     shop.server.relaunch(Some("job.fails=return(children)"))?;
     shop.server.wait_ready()?;
     shop.apply(&[EVENT])?;
-    let timeout = "--request-timeout=15s";
+    let client = shop.client.with_timeout("15s");
     let chart = [
         "events",
         "--metric=purchase.orders",
         "--from=2025-03-01",
         "--to=2025-03-02",
-        timeout,
     ];
     let sql = "SELECT count(DISTINCT occurrence) FROM purchase";
     let errors = std::thread::scope(|scope| {
-        let sql = scope.spawn(|| shop.client.ask(&["sql", sql, timeout]));
-        let chart = shop.client.ask(&chart);
+        let sql = scope.spawn(|| client.ask(&["sql", sql]));
+        let chart = client.ask(&chart);
         [chart, sql.join().expect("no panic")].map(Result::unwrap_err)
     });
     for error in errors {

@@ -379,9 +379,11 @@ async fn new_keys_become_columns_of_a_table_that_adds_them() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_topic_id_is_stored_with_the_offset() {
     let bench = Bench::new().await;
-    *bench.log.topic_id.lock().expect("not poisoned") = Some(0xab);
     bench.log.send(0, Some(&message(0)));
     bench.until_end().await.1.expect("reached");
-    assert_eq!(bench.position(0), "1 topic=ab");
+    assert_eq!(bench.position(0), "1 tombstones=delete");
+    *bench.log.topic_id.lock().expect("not poisoned") = Some(0xab);
+    bench.until_end().await.1.expect("reached");
+    assert_eq!(bench.position(0), "1 topic=ab tombstones=delete");
     assert_eq!(bench.offsets(0), [0]);
 }
