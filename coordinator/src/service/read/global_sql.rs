@@ -283,9 +283,7 @@ impl SqlSnapshot {
         let analysis = async move {
             let mut summary = summarize_request(&planned);
             if may_meet_old_workers && summary.is_ok() {
-                summary = check_new_text(&planned.sql, false)
-                    .map_err(Into::into)
-                    .and(summary);
+                summary = check_new_text(&planned.sql, false).and(summary);
             }
             (summary, planned)
         };
