@@ -18,7 +18,8 @@ fn flags_are_consistent() {
 #[test]
 fn the_help_has_each_command_in_a_group_and_examples() {
     let help = command_line().render_long_help().to_string();
-    for part in ["Audience commands:\n  count ", "--endpoint", "Examples:"] {
+    assert!(help.contains("[OPTIONS] <COMMAND>\n\nFirst-day commands:"));
+    for part in ["Data commands:\n  load ", "--endpoint", "Examples:"] {
         assert!(help.contains(part), "{help}");
     }
     assert!(!help.contains("Other commands"), "{help}");

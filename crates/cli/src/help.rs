@@ -2,46 +2,45 @@
 
 use clap::Command;
 
-const GROUPS: [(&str, &str); 9] = [
-    ("Starter", "up init demo login logout whoami completion"),
+const GROUPS: [(&str, &str); 11] = [
+    ("First-day", "up import apply tag count members profile sql"),
+    ("Setup", "init demo completion"),
     (
         "Data",
-        "import load stream connector table dead-letter identity export",
+        "load stream connector table dead-letter identity export",
     ),
     (
         "Definition",
-        "validate plan apply get delete change policy event tag lineage",
+        "validate plan get delete change policy event lineage",
     ),
     (
         "Audience",
-        "count members contains explain segment list lookalike people profile lookup",
+        "contains explain segment list lookalike people lookup",
     ),
     (
         "Analysis",
-        "sql distribution tgi compare events funnel retention affinity paths transitions trend \
+        "distribution tgi compare events funnel retention affinity paths transitions trend \
          partner mcp",
     ),
     (
         "Messaging",
         "deliver delivery campaign channel consent coupon message slot task",
     ),
-    (
-        "Privacy and access",
-        "privacy max-age trash user token audit",
-    ),
+    ("Privacy", "privacy max-age trash"),
+    ("Access", "login logout whoami user token audit"),
     ("Cluster", "coordinator worker cluster backup bench"),
     ("Other", ""),
 ];
 
 const EXAMPLES: &str = "Examples:
-  tagma up --demo
-  tagma load orders.csv --create --table orders --id phone=mobile --time paid_at
+  tagma up
+  tagma import exports/
   tagma apply -f definitions/ && tagma tag run
   tagma count \"recency > 90 AND segment('loyal')\"
   tagma members \"segment('loyal')\" --out loyal.csv
-  tagma tag list --output csv
+  tagma sql \"SELECT count(*) FROM purchase\" --output csv
 
-`tagma COMMAND --help` describes a command.";
+`tagma COMMAND --help` describes a command. `tagma up --demo` serves sample data.";
 
 const TEMPLATE: &str = "{about-with-newline}
 {usage-heading} {usage}

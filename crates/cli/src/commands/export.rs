@@ -23,7 +23,7 @@ use crate::{
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Manage scheduled Parquet exports to a directory or bucket; define them with `tagma apply`
+/// Manage the scheduled Parquet exports that `apply` defines; `members` writes an audience once
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExportVerb {
     /// List the exports with their state, newest snapshot and errors

@@ -12,7 +12,7 @@ use crate::{
     output::{Grid, quantity, text},
 };
 
-/// Show or set how long rows, anonymous people, deliveries and tasks are kept
+/// Show or set data retention: how long rows, anonymous people, deliveries and tasks are kept
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum MaxAgeVerb {
     /// Show all maximum ages

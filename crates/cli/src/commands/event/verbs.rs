@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{console::Console, output::Grid};
 
-/// Propose, confirm and inspect business events, such as a purchase
+/// Define and inspect business events, such as a purchase; `events` shows their metrics
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum EventVerb {
     /// List the business events with their definitions

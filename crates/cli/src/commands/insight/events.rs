@@ -23,7 +23,7 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show metrics, or the count, people, sum or average of rows, by day, week or month
+/// Show metrics, or totals of rows, by day, week or month; `event` defines a business event
 ///
 ///     tagma events --metric purchase.sales --metric purchase.orders --by week --split category
 ///     tagma events --table orders --sum amount --by week --split store --compare

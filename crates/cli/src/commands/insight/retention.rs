@@ -23,7 +23,7 @@ use crate::{
     output::{Grid, Instant, json_output},
 };
 
-/// Show cohort retention: how many people return after an initial action
+/// Show how many people of each cohort return; `max-age` sets how long data is kept
 ///
 ///     tagma retention --table events --first "event = 'register'" --again "event = 'open'"
 ///     tagma retention --table orders --by month --periods 6 --in "city = '上海'"

@@ -31,7 +31,7 @@ use crate::{
     output::{Bar, Instant, cluster_zone, quantity},
 };
 
-/// Export the people who match an expression to a file
+/// Write the people who match an expression to a file, once; `export` runs on a schedule
 ///
 ///     tagma members "segment('win_back')" --out win_back.csv --with monetary,recency \
 ///         --identifiers customer_id
