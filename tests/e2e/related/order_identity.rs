@@ -1,7 +1,6 @@
 //! An order keeps its identity across people and guests: in two sources, and for its refunds.
 
 use anyhow::Result;
-use tagma_tests::harness::wait_for_value;
 
 use super::shop::Shop;
 
@@ -57,6 +56,33 @@ fn an_order_in_two_sources_counts_once_for_its_known_customer() -> Result<()> {
 }
 
 #[test]
+fn a_new_event_is_not_read_until_its_orders_are_matched() -> Result<()> {
+    skip_without_crash_points!();
+    let mut shop = Shop::start(&[MEMBER, &table("web"), &table("till")])?;
+    shop.load("web", &format!("{HEADER}ann,2025-03-02,W1,,100\n"))?;
+    shop.load("till", &format!("{HEADER}bob,2025-03-02,W1,,100\n"))?;
+    shop.server.process().stop()?;
+    shop.server.relaunch(Some("job.fails=return(orders)"))?;
+    shop.server.wait_ready()?;
+    shop.apply(&[&event(&["web", "till"])])?;
+    let client = shop.client.with_timeout("15s");
+    let reads: [&[&str]; 3] = [
+        &["events", "--metric=purchase.orders", "--from=2025-03-01"],
+        &["sql", "SELECT sum(amount) FROM purchase"],
+        &["count", "EXISTS (SELECT 1 FROM purchase)"],
+    ];
+    std::thread::scope(|scope| {
+        for read in reads.map(|read| scope.spawn(|| client.ask(read))) {
+            let error = read.join().expect("no panic").unwrap_err();
+            assert!(error.to_string().contains("not yet matched"), "{error}");
+        }
+    });
+    shop.server.restart()?;
+    assert_eq!(shop.totals("sales orders")?, "100 1");
+    Ok(())
+}
+
+#[test]
 fn a_source_with_a_copy_of_every_order_adds_nothing() -> Result<()> {
     let status = "status: {value: state, counted: [paid], pending: [open]}";
     let refunds = "refunds: {where: paid < 0}";
@@ -76,9 +102,7 @@ fn a_source_with_a_copy_of_every_order_adds_nothing() -> Result<()> {
                 m3,2025-03-01,S2,paid,500\nm3,2025-03-03,S1,paid,-1\nm3,2025-03-03,R,paid,-50\n";
     shop.load("till", &format!("{HEADER}{rows}{till}"))?;
     shop.apply(&[&sources])?;
-    wait_for_value("the orders are matched", "100927 100104", || {
-        shop.totals("sales orders")
-    })?;
+    assert_eq!(shop.totals("sales orders")?, "100927 100104");
     shop.expect_warnings(&["refunds of `till`", "refunds of `web`"])?;
     let returned = "SELECT sum(refund) AS n FROM purchase WHERE occurrence = 'R'";
     assert_eq!(shop.sql(returned)?, "50");

@@ -10,11 +10,12 @@ use std::{
 };
 
 use tagma_core::{
-    LogIndex,
+    ErrorKind, LogIndex,
     business_event::{BusinessEvent, EventSource},
     catalog::{Catalog, SAFE_DEFAULTS_LEVEL},
     schema::{Name, TableSchema},
 };
+use tagma_store::crash::is_job_fault_injected;
 use tokio::{sync::Mutex, time::timeout};
 
 use super::definitions::CatalogService;
@@ -26,6 +27,7 @@ use crate::{
             line_searches::last_write,
             order_matches::{can_match, matched_orders},
             point::{ReadPoint, ReadRequest},
+            unmatched_events::record_comparison,
         },
     },
 };
@@ -74,6 +76,9 @@ fn tables_of(catalog: &Catalog, event: &BusinessEvent) -> Vec<TableSchema> {
 /// after a timeout; the comparison then continues.
 #[tagma_macros::boxed]
 pub(crate) async fn orders_matched(context: &Context, through: LogIndex) -> bool {
+    if is_job_fault_injected("orders") {
+        return false;
+    }
     let context = context.clone();
     let matching = tokio::spawn(async move { match_events(&context, Some(through)).await });
     timeout(TIMEOUT, matching).await.is_ok()
@@ -116,20 +121,32 @@ async fn match_events(context: &Context, awaited: Option<LogIndex>) -> Result<()
         if !is_current {
             let started = Instant::now();
             let compared = compare(&system, event, catalog.applied).await;
+            let is_retried = compared.as_ref().is_err_and(is_transient);
+            let pauses = if is_retried { 0 } else { PAUSE_FACTOR };
             *last = Some(Comparison {
                 sources: compared.as_ref().unwrap_or(&event.sources).clone(),
                 tables: tables_of(&catalog, event),
                 index: catalog.applied,
                 failure: compared.err(),
-                repeat_at: Instant::now() + started.elapsed() * PAUSE_FACTOR,
+                repeat_at: Instant::now() + started.elapsed() * pauses,
             });
         }
         // A failure is reported during its pause too. The other events are still compared.
-        if let Some(error) = last.as_ref().and_then(|last| last.failure.as_ref()) {
+        let failure = last.as_ref().and_then(|last| last.failure.as_ref());
+        if let Some(error) = failure {
             outcome = Err(error.clone());
+        }
+        // Reads do not wait for a comparison that would fail again, such as for lack of memory.
+        if failure.is_none_or(|error| !is_transient(error)) {
+            record_comparison(context, &catalog, &name).await?;
         }
     }
     outcome
+}
+
+fn is_transient(error: &Error) -> bool {
+    use ErrorKind::{Conflict, NotLeader, Timeout, Unavailable};
+    matches!(error.kind(), Conflict | NotLeader | Timeout | Unavailable)
 }
 
 /// Compares the sources of `event` at `index` or later, stores what has changed, and returns

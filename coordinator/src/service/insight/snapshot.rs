@@ -5,9 +5,9 @@ use std::sync::Arc;
 use tagma_core::{
     Message, Value,
     access::Label,
-    business_event::AmountRead,
+    business_event::{AmountRead, BusinessEvent},
     catalog::Lineage,
-    insight::{Tally, TallySpec},
+    insight::{EventSpec, Tally, TallySpec},
     schema::{Name, TableSchema},
     segment::{Bound, Expr, Warning},
 };
@@ -25,6 +25,7 @@ use crate::{
             guest_grouping::require_grouped_guests,
             internal_sql::{select, select_with_guests},
             selections,
+            unmatched_events::{require_matched_orders, unmatched_events},
         },
     },
 };
@@ -87,8 +88,11 @@ impl tagma_insight::Snapshot for NodeSnapshot {
 
     async fn prepare(&self, sets: &Bound) -> Result<Box<dyn PreparedQuery>> {
         let question = selections::question(&self.context, &self.point, sets).await?;
-        let context = self.context.clone();
-        Ok(Box::new(RoutedQuery { context, question }))
+        Ok(Box::new(RoutedQuery {
+            context: self.context.clone(),
+            question,
+            unmatched: unmatched_events(&self.point.whole, self.point.index),
+        }))
     }
 
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
@@ -109,19 +113,30 @@ impl tagma_insight::Snapshot for NodeSnapshot {
 pub(in crate::service) struct RoutedQuery {
     pub(in crate::service) context: Context,
     pub(in crate::service) question: Question,
+    /// The events that a chart must wait for.
+    pub(in crate::service) unmatched: Vec<BusinessEvent>,
 }
 
 #[tagma_macros::async_impl]
 impl PreparedQuery for RoutedQuery {
     async fn tally(&self, spec: &TallySpec) -> Result<(Tally, Vec<Warning>)> {
         if let Some(events) = spec.keys.as_ref().and_then(|keys| keys.events.as_ref()) {
-            let branches = events.branches().filter(|branch| branch.counts_guests);
-            let sources = branches.flat_map(|branch| &branch.rows.sources);
-            let stored = sources.flat_map(|source| source.table.stored_tables());
-            let tables = Vec::from_iter(stored.map(|table| &table.name));
-            require_grouped_guests(&self.context, &tables, self.question.index).await?;
+            let guests = events.branches().filter(|branch| branch.counts_guests);
+            require_grouped_guests(&self.context, &tables_of(guests), self.question.index).await?;
+            let tables = tables_of(events.branches());
+            for event in &self.unmatched {
+                if event.tables().iter().any(|table| tables.contains(table)) {
+                    require_matched_orders(&self.context, event).await?;
+                }
+            }
         }
         let answer = self.context.router.tally(&self.question, spec).await?;
         Ok((answer.tally, answer.warnings))
     }
+}
+
+fn tables_of<'s>(branches: impl Iterator<Item = &'s EventSpec>) -> Vec<&'s Name> {
+    let sources = branches.flat_map(|branch| &branch.rows.sources);
+    let stored = sources.flat_map(|source| source.table.stored_tables());
+    stored.map(|table| &table.name).collect()
 }

@@ -111,8 +111,11 @@ impl SourceLists {
     async fn query(&self, sets: &Bound) -> Result<RoutedQuery> {
         let NodeSnapshot { context, point, .. } = &self.snapshot;
         let question = selections::question_naming(context, point, sets, &self.lists).await?;
-        let context = context.clone();
-        Ok(RoutedQuery { context, question })
+        Ok(RoutedQuery {
+            context: context.clone(),
+            question,
+            unmatched: Vec::new(),
+        })
     }
 }
 
@@ -128,8 +131,9 @@ impl ResolvedLists for SourceLists {
         slots: Vec<u32>,
         visit: &mut ValueVisitor<'_>,
     ) -> Result<()> {
-        let RoutedQuery { context, question } = self.query(set).await?;
-        let mut parts = context.router.members(question, slots, Vec::new(), None);
+        let query = self.query(set).await?;
+        let router = &query.context.router;
+        let mut parts = router.members(query.question, slots, Vec::new(), None);
         while let Some(part) = parts.try_next().await? {
             let batch = from_ipc(part).map_err(malformed)?;
             for row in 0..batch.num_rows() {

@@ -28,8 +28,11 @@ use tagma_sql::{
 };
 
 use super::{
-    child_placement::is_with_parent, guest_grouping::require_grouped_guests,
-    refusals::scope_for_training, sql_metrics::declare_metrics,
+    child_placement::is_with_parent,
+    guest_grouping::require_grouped_guests,
+    refusals::scope_for_training,
+    sql_metrics::declare_metrics,
+    unmatched_events::{require_matched_orders, unmatched_events},
 };
 use crate::{
     error::{Error, Result},
@@ -60,6 +63,8 @@ pub(in crate::service) struct SqlSnapshot {
     /// in ad hoc SQL, of saved segments and `person_identifiers`.
     pub(in crate::service) views: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
+    /// The events that a query must wait for.
+    unmatched: Vec<BusinessEvent>,
     /// The tags that are defined at `index`, whether or not they have a version.
     pub(in crate::service) published: Vec<TagSlot>,
     /// For each tag in `published`, the manifest key of its version; empty: never published.
@@ -110,6 +115,7 @@ impl SqlSnapshot {
             derived: catalog.derived_tables_at(index),
             views: catalog.event_views_at(index),
             events: Vec::from_iter(catalog.business_events_at(index).into_iter().cloned()),
+            unmatched: unmatched_events(catalog, index),
             manifests: manifests.collect(),
             published,
             within: None,
@@ -211,14 +217,17 @@ impl SqlSnapshot {
         let runtime = threads.sql().clone();
         let stop = runtime.stop_after(limit);
         let (planned, summary) = self.expanded(context, asked, &stop).await?;
+        let is_named = |event: &&BusinessEvent| {
+            let name = event.name.as_str();
+            let mut views = summary.tables.iter();
+            views.any(|view| EventView::split(view.as_str()).0 == name)
+                || (!summary.metrics.is_empty() && has_word(&planned.sql, name))
+        };
+        for event in Vec::from_iter(self.unmatched.iter().filter(is_named)) {
+            require_matched_orders(context, event).await?;
+        }
         if self.reads_guests && self.within.is_none() {
-            let events = self.events.iter();
-            let named = events.filter(|event| {
-                let name = event.name.as_str();
-                let mut views = summary.tables.iter();
-                views.any(|view| EventView::split(view.as_str()).0 == name)
-                    || (!summary.metrics.is_empty() && has_word(&planned.sql, name))
-            });
+            let named = self.events.iter().filter(is_named);
             let tables = Vec::from_iter(named.flat_map(BusinessEvent::tables));
             require_grouped_guests(context, &tables, self.index).await?;
         }

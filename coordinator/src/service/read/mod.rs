@@ -27,3 +27,4 @@ pub(super) mod sql;
 mod sql_metrics;
 pub(super) mod table_problems;
 pub(super) mod template_order;
+pub(super) mod unmatched_events;

@@ -18,6 +18,7 @@ use super::{
     currencies::check_amounts,
     point::{ReadPoint, shard_plan},
     refusals::{excluding, refusing_set},
+    unmatched_events::{require_matched_orders, unmatched_events},
 };
 use crate::{
     error::{Error, Result},
@@ -160,6 +161,13 @@ pub(in crate::service) async fn resolved(
     bound: &Bound,
     named: &[HeldPeople],
 ) -> Result<(Bound, Vec<HeldPeople>)> {
+    if !bound.rows.events.is_empty() {
+        for event in unmatched_events(&point.whole, point.index) {
+            if bound.rows.events.contains(&event.name) {
+                require_matched_orders(context, &event).await?;
+            }
+        }
+    }
     check_amounts(context, point, &bound.rows.amounts).await?;
     let mut held = named.to_vec();
     let mut bound = bound.clone();
