@@ -103,10 +103,8 @@ fn nested_types(server: &Server) -> Result<()> {
     let client = server.client();
     let spark = |query: &str| format!("SET dialect = spark; SELECT {query} AS v FROM likes");
     let most_tea = spark("max(views['tea'])");
-    let (words, cast) = (
-        spark("max(views['word'])"),
-        spark("max(CAST(views['tea'] AS INT))"),
-    );
+    let words = spark("max(views['word'])");
+    let cast = spark("max(CAST(views['tea'] AS INT))");
     write(
         server,
         "old.csv",
@@ -119,10 +117,8 @@ fn nested_types(server: &Server) -> Result<()> {
 
     // The second file's struct has another field.
     for field in ["qty", "price"] {
-        let (key, number) = (
-            Field::new("key", DataType::Utf8, false),
-            Field::new(field, DataType::Int32, true),
-        );
+        let key = Field::new("key", DataType::Utf8, false);
+        let number = Field::new(field, DataType::Int32, true);
         let schema = Arc::new(Schema::new(vec![
             Field::new("id", DataType::Utf8, true),
             Field::new_map("views", "entries", key, number.clone(), false, true),

@@ -103,7 +103,8 @@ async fn read_object(
     backups: &Backups,
     request: Request<ReadObjectRequest>,
 ) -> Result<Response<ReadObjectResponse>, Status> {
-    let (caller, wanted) = (caller(&request)?, request.into_inner());
+    let caller = caller(&request)?;
+    let wanted = request.into_inner();
     let subject = [("backup", &wanted.backup as _)];
     let recorded = backups.readers.record(&caller, &subject).await;
     recorded.map_err(status)?;

@@ -149,7 +149,8 @@ async fn compare(host: &NodeHost, request: CompareRequest) -> Result<CompareResp
     let host = host.clone().at(read_request(request.at));
     let compared = tagma_insight::compare(&host, audiences, &tags).await;
     let compared = compared.map_err(status)?;
-    let (sizes, overlaps) = (&compared.answer.sizes, &compared.answer.overlaps);
+    let sizes = &compared.answer.sizes;
+    let overlaps = &compared.answer.overlaps;
     let overlaps = cells(sizes.len()).into_iter().zip(overlaps);
     let overlaps = overlaps.map(|(cell, count)| pb::Overlap {
         audiences: cell.sets.into_iter().map(|set| set as u32).collect(),

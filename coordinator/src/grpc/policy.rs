@@ -79,7 +79,8 @@ async fn save_change(
     handlers: &Handlers<CatalogService>,
     request: Request<pb::SaveChangeRequest>,
 ) -> Result<Response<pb::SaveChangeResponse>, Status> {
-    let (service, caller) = (handlers.service.of(&request)?, caller(&request)?);
+    let service = handlers.service.of(&request)?;
+    let caller = caller(&request)?;
     let here = |request| save_here(&service, request);
     let response = handlers.forwarder.led(request, here).await?;
     note_change(&caller, response.get_ref().change.as_ref());
@@ -103,7 +104,8 @@ async fn control_change(
     handlers: &Handlers<CatalogService>,
     request: Request<pb::ControlChangeRequest>,
 ) -> Result<Response<pb::ControlChangeResponse>, Status> {
-    let (service, caller) = (handlers.service.of(&request)?, caller(&request)?);
+    let service = handlers.service.of(&request)?;
+    let caller = caller(&request)?;
     caller.note("id", request.get_ref().id);
     caller.note("action", &request.get_ref().action);
     let here = |request| control_here(&service, request);

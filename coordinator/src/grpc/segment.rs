@@ -134,7 +134,8 @@ async fn count_many(
         let message = format!("too many segments: {count}, the limit is {COUNTED_SEGMENTS_MAX}");
         return Err(invalid(message));
     }
-    let (mut segments, mut malformed) = (Vec::new(), Vec::new());
+    let mut segments = Vec::new();
+    let mut malformed = Vec::new();
     for (position, segment) in request.segments.into_iter().enumerate() {
         match written(segment.expression) {
             Ok(segment) => segments.push(segment),
@@ -279,7 +280,8 @@ async fn diff(
     service: &service::SegmentService,
     request: DiffRequest,
 ) -> Result<DiffResponse, Status> {
-    let (before, after) = (segment_at(request.before)?, segment_at(request.after)?);
+    let before = segment_at(request.before)?;
+    let after = segment_at(request.after)?;
     let found = service.diff(before, after).await.map_err(status)?;
     let sizes = found.sizes;
     Ok(DiffResponse {

@@ -156,7 +156,8 @@ impl Remaining {
     /// Moves a question that reads tags to a future day, which reads their current values.
     fn with_current_tags(&self, mut question: Question) -> Option<Question> {
         if !question.expr.tags().is_empty() {
-            let (expr, zone) = (&question.expr, question.zone);
+            let expr = &question.expr;
+            let zone = question.zone;
             question.as_of = AsOf(question.as_of.0 + 40 * 365 * MICROS_PER_DAY);
             self.world.audit(expr, MOMENT, question.as_of, zone).ok()?;
             question.members = self

@@ -164,7 +164,8 @@ impl History {
         for row in self.now.rows.iter_mut().filter(|row| row.origin == other) {
             row.holder = to;
         }
-        let (shard, next) = (&self.owner.shard, self.index + STEP);
+        let shard = &self.owner.shard;
+        let next = self.index + STEP;
         let entry = self
             .world
             .merge_or_unmerge(shard, self.index, next, from, to, holder.is_some())

@@ -109,7 +109,8 @@ impl Twins {
     /// Merges `other` into person 0, or gives its rows back.
     async fn merge_or_unmerge(&mut self, other: u32, is_merged: bool) {
         let (from, to) = if is_merged { (0, other) } else { (other, 0) };
-        let (shard, next) = (&self.upkeep.shard, self.index + STEP);
+        let shard = &self.upkeep.shard;
+        let next = self.index + STEP;
         let entry = self
             .world
             .merge_or_unmerge(shard, self.index, next, from, to, is_merged)

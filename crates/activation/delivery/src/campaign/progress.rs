@@ -83,16 +83,15 @@ pub(super) fn uncounted_steps(spec: &CampaignSpec) -> Result<Vec<StepProgress>> 
 const ENTRY: &str = "event IN ('entered', 'held_out')";
 
 fn edge_rows(number: usize, name: &str) -> String {
-    let (step, name) = (number + 1, string_literal(name));
+    let step = number + 1;
+    let name = string_literal(name);
     format!("event = 'advanced' AND step = {step} AND reason = {name}")
 }
 
 /// The source of a campaign's own rows in a subquery, up to the last `AND`.
 fn own_rows(table: &str, run: &Run) -> String {
-    let (name, since) = (
-        string_literal(&run.spec.name),
-        print_timestamp(run.started_at),
-    );
+    let name = string_literal(&run.spec.name);
+    let since = print_timestamp(run.started_at);
     format!("{table} WHERE campaign = {name} AND ts >= TIMESTAMP '{since}' AND")
 }
 

@@ -392,10 +392,8 @@ impl Engine {
             }
         }
         drop(members);
-        let (name, started) = (
-            &run.spec.name,
-            string_literal(&print_timestamp(run.started_at)),
-        );
+        let name = &run.spec.name;
+        let started = string_literal(&print_timestamp(run.started_at));
         let filter = format!(
             "campaign = {} AND ts >= TIMESTAMP {started}",
             string_literal(name)

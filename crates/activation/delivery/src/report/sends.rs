@@ -216,7 +216,8 @@ impl Engine {
             };
             entries.finish(&experiment.held_out, &column)
         };
-        let (treated, merged) = (&experiment.treated_rows, string_literal(reason::MERGED));
+        let treated = &experiment.treated_rows;
+        let merged = string_literal(reason::MERGED);
         let assigned = format!("({treated} OR event = 'skipped' AND reason <> {merged})");
         SendResults {
             variants: finish(all.variants, treated),

@@ -146,7 +146,8 @@ impl TagState {
         in_use: &[VersionChoice],
     ) {
         let mut numbers = BTreeSet::new();
-        let (mut kept, mut dropped) = (Vec::new(), BTreeSet::new());
+        let mut kept = Vec::new();
+        let mut dropped = BTreeSet::new();
         for one in self.backfills_at(floor) {
             if !numbers.insert(one.version) {
                 dropped.insert(one.index);

@@ -48,7 +48,8 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let (kind, name) = (args.kind.name(), &args.name);
+    let kind = args.kind.name();
+    let name = &args.name;
     let request = DeleteDocumentRequest {
         revision: args.revision.unwrap_or(0),
         keep_files: args.keep_files,

@@ -56,7 +56,8 @@ pub(super) async fn backfill(
         let day = print_date(date);
         let ran = run_day(&request, date, zone, connection, console).await;
         let run = ran.inspect_err(|_| console.note(&format!("continue with --from {day}")))?;
-        let (done, total) = (date - first + 1, last - first + 1);
+        let done = date - first + 1;
+        let total = last - first + 1;
         console.note(&format!("computed {day} ({done} of {total})"));
         days.push(json!({"day": day, "run": run}));
     }

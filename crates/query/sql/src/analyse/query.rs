@@ -126,7 +126,8 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
 pub(crate) fn add_reads(query: &mut TagQuery, plan: &LogicalPlan) -> Result<(), Error> {
     let walked = plan.apply_with_subqueries(|node| {
         if let LogicalPlan::TableScan(scan) = node {
-            let (table, fields) = (scan.table_name.table(), scan.projected_schema.fields());
+            let table = scan.table_name.table();
+            let fields = scan.projected_schema.fields();
             let names = fields.iter().map(|field| field.name().clone());
             if table == PEOPLE {
                 query.reads_tags.extend(names.filter(|name| name != ONEID));

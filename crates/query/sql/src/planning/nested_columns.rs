@@ -90,7 +90,8 @@ fn typed_table(
     let mut converted = Vec::new();
     for (column, nested) in &schema.nested_types {
         if columns.contains(column.as_str()) && schema.column(column.as_str()).is_some() {
-            let (column, nested) = (quoted(column), string_literal(&nested.to_string()));
+            let column = quoted(column);
+            let nested = string_literal(&nested.to_string());
             converted.push(format!("nested_value({column}, {nested}) AS {column}"));
         }
     }

@@ -152,7 +152,8 @@ fn unfolded(context: &SessionContext, written: &LogicalPlan) -> LogicalPlan {
     let state = context.state();
     let mut rules = state.optimizers().to_vec();
     rules.retain(|rule| !["simplify_expressions", "eliminate_limit"].contains(&rule.name()));
-    let (analyzer, optimizer) = (state.analyzer(), Optimizer::with_rules(rules));
+    let analyzer = state.analyzer();
+    let optimizer = Optimizer::with_rules(rules);
     let analyzed = analyzer.execute_and_check(written.clone(), state.config_options(), |_, _| {});
     let pruned = analyzed.and_then(|plan| optimizer.optimize(plan, &state, |_, _| {}));
     pruned.unwrap_or_else(|_| written.clone())

@@ -78,7 +78,8 @@ fn the_day_before_a_backfill_can_have_either_kind_of_version() {
     for date in [3, 9, 4, 5] {
         run(&mut log, date, 1);
     }
-    let (tag, index) = (&log.catalog.tags["t"], log.catalog.applied);
+    let tag = &log.catalog.tags["t"];
+    let index = log.catalog.applied;
     let numbers = [1, 2].map(|days| tag.number_before(day(5), days, index).0);
     assert_eq!(numbers, [19_700_105, 1]);
 }

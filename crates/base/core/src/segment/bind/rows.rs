@@ -330,10 +330,8 @@ impl Binder<'_> {
             let left = stored(people, of_people).ok_or_else(|| unknown(of_people, &[people]))?;
             let right = stored(&table, of_reference);
             let right = right.ok_or_else(|| unknown(of_reference, &[&table]))?;
-            let (left, right) = (
-                left.column_type.value_type(),
-                right.column_type.value_type(),
-            );
+            let left = left.column_type.value_type();
+            let right = right.column_type.value_type();
             if left != right {
                 let problem =
                     format!("`{of_people}` has type {left} but `{of_reference}` has type {right}");
