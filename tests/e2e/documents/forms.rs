@@ -151,8 +151,8 @@ fn events_and_preferences(people: &[Vec<Order>]) -> Vec<Case> {
     let times = |rows: &[Order]| past(rows).into_iter().map(|row| row.at);
     let last_item = |rows: &[Order]| {
         let rows = past(rows).into_iter();
-        let items = rows.filter_map(|row| Some((Reverse(row.at), row.item?)));
-        Some(items.min()?.1.to_owned())
+        let last = rows.min_by_key(|row| (Reverse(row.at), row.item.is_none(), row.item))?;
+        last.item.map(str::to_owned)
     };
     let first_amount = |rows: &[Order]| {
         let rows = past(rows).into_iter();
@@ -190,7 +190,7 @@ fn events_and_preferences(people: &[Vec<Order>]) -> Vec<Case> {
         case("last", json!({"column": "value"}), "category", &last_item),
         case(
             "first",
-            json!({"column": "amount"}),
+            json!({"column": "amount", "skip_blanks": true}),
             "decimal(18,2)",
             &first_amount,
         ),

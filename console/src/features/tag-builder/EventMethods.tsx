@@ -106,6 +106,14 @@ export function FirstLastForm({ form, onChange }: FormProps) {
             onChange={(column) => set({ column })}
           />
         )}
+        {firstLast.value === "column" && (
+          <Checkbox
+            ml="xs"
+            label={t("skipBlanks")}
+            checked={firstLast.skipBlanks ?? false}
+            onChange={({ target }) => set({ skipBlanks: target.checked })}
+          />
+        )}
       </Field>
     </>
   );

@@ -157,6 +157,8 @@ describe("a document is saved as it was opened", () => {
     ],
     ["a condition that fits no filter", { aggregate: { ...count, where: where(twoColumns) } }],
     ["first", { first: { ...visits, column: "project" } }],
+    ["last known", { last: { ...visits, column: "project", skip_blanks: true } }],
+    ["last, also blank", { last: { ...visits, column: "project", skip_blanks: false } }],
     ["last", { last: { ...visits, value: "days_since" } }],
     ["preference", { preference: { ...visits, column: "project", top: 3, amount: "amount" } }],
     [

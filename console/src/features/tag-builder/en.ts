@@ -77,6 +77,7 @@ export const en = {
   window: "Period",
   formula: "Formula",
   measure: "Measure",
+  skipBlanks: "Skip events in which it is blank",
   includeZero: "People without such an event count as 0",
   bins: "Tiers",
   "bins.use": "Sort the result into tiers",

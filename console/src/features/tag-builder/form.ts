@@ -116,7 +116,12 @@ export interface TagForm {
     includeZero?: boolean;
     bins: Bin[];
   };
-  firstLast: { end: "first" | "last"; value: (typeof FIRST_LAST_VALUES)[number]; column: string };
+  firstLast: {
+    end: "first" | "last";
+    value: (typeof FIRST_LAST_VALUES)[number];
+    column: string;
+    skipBlanks?: boolean;
+  };
   preference: { column: string; top: string; byAmount: boolean; amount: string };
   recommend: RecommendFields;
   model: ModelFields;

@@ -118,11 +118,16 @@ async function readMethod(document: TagDocument, syntax: Syntax): Promise<Partia
   }
   const end = first ?? last;
   if (end) {
-    const { column = "", value = "time" } = end;
+    const { column = "", value = "time", skip_blanks: skipBlanks } = end;
     return {
       method: "firstLast",
       events: await readEvents(end, syntax),
-      firstLast: { end: first ? "first" : "last", value: column ? "column" : value, column },
+      firstLast: {
+        end: first ? "first" : "last",
+        value: column ? "column" : value,
+        column,
+        skipBlanks,
+      },
     };
   }
   if (document.recommend) {

@@ -85,8 +85,9 @@ async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
     };
   }
   if (method === "firstLast") {
-    const { end, value, column } = firstLast;
-    return { [end]: value === "column" ? { ...rows, column } : { ...rows, value } };
+    const { end, value, column, skipBlanks } = firstLast;
+    const result = value === "column" ? { column, skip_blanks: skipBlanks } : { value };
+    return { [end]: { ...rows, ...result } };
   }
   if (method === "recommend") return { recommend: { ...rows, ...recommendKeys(form.recommend) } };
   if (method === "preference") {

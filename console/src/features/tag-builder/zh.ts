@@ -73,6 +73,7 @@ export const zh: Translation<typeof en> = {
   window: "时间范围",
   formula: "条件公式",
   measure: "统计指标",
+  skipBlanks: "跳过该属性为空的记录",
   includeZero: "没有该行为的客户记为 0",
   bins: "分档",
   "bins.use": "把结果划分为几档",

@@ -130,7 +130,8 @@ function useMethodFacts({
   const end = first ?? last;
   if (end) {
     const value = end.column ? column(end.column) : words(`result.${end.value ?? "time"}`);
-    add(t("value"), t("endValue", { end: words(first ? "end.first" : "end.last"), value }));
+    const sentence = end.skip_blanks ? "endKnownValue" : "endValue";
+    add(t("value"), t(sentence, { end: words(first ? "end.first" : "end.last"), value }));
   }
   if (preference) {
     const { top = 1, amount } = preference;

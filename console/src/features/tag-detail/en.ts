@@ -68,6 +68,7 @@ export const en = {
   "bin.middle": "{{from}} to less than {{below}}",
   "bin.last": "{{from}} or more",
   value: "Value",
+  endKnownValue: "{{end}}: {{value}}, skipping blanks",
   endValue: "{{end}}: {{value}}",
   topByCount_one: "The most frequent value of {{column}}",
   topByCount_other: "The {{count}} most frequent values of {{column}}",

@@ -66,6 +66,7 @@ export const zh: Translation<typeof en> = {
   "bin.middle": "{{from}} 至小于 {{below}}",
   "bin.last": "{{from}} 及以上",
   value: "标签值",
+  endKnownValue: "{{end}}的{{value}}，跳过空值",
   endValue: "{{end}}的{{value}}",
   topByCount_other: "次数最多的 {{count}} 个{{column}}",
   topByAmount_other: "{{amount}}最高的 {{count}} 个{{column}}",

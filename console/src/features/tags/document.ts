@@ -41,6 +41,7 @@ export interface AggregateKeys extends RowKeys, OrderLineKeys {
 export interface FirstLastKeys extends RowKeys {
   value?: "time" | "date" | "days_since";
   column?: string;
+  skip_blanks?: boolean;
 }
 
 export interface PreferenceKeys extends RowKeys {

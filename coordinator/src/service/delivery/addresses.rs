@@ -7,7 +7,7 @@ use std::mem::replace;
 
 use tagma_core::{
     ErrorKind, OneId, Value, message,
-    schema::{Computation, EventValue, Name, TableKind, TableSchema, TagDefinition},
+    schema::{Name, TableKind, TableSchema, TagDefinition},
     segment::Expr,
 };
 
@@ -144,13 +144,7 @@ pub(super) fn copied_column(tag: &TagDefinition) -> Option<String> {
         return Some(format!("{}.{}", source.table, source.column));
     }
     let form = tag.form.as_ref()?.over_rows()?;
-    match &form.computation {
-        Computation::First(EventValue::Column(column))
-        | Computation::Last(EventValue::Column(column)) => {
-            Some(format!("{}.{column}", form.rows.table))
-        }
-        _ => None,
-    }
+    Some(format!("{}.{}", form.rows.table, form.copied_column()?))
 }
 
 pub(super) async fn newest_values(

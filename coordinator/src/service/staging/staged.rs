@@ -79,10 +79,12 @@ impl<'a> StagedCatalog<'a> {
         let names = self.business_event_names();
         let events = Vec::from_iter(names.iter().filter_map(|name| self.business_event(name)));
         let wrong = tags.iter_mut().filter_map(|tag| {
-            if let Some(problem) = self.new_sql_problem(tag) {
+            let stored = self.catalog.tag_at(tag.name.as_str(), self.catalog.applied);
+            let problem = tag.resolve_blanks(stored, self.catalog.level);
+            if let Some(problem) = problem.or_else(|| self.new_sql_problem(tag)) {
                 return Some(problem.about("tag", &tag.name));
             }
-            let analyze = if self.has_undeclared_dialect(tag) {
+            let analyze = if Self::has_undeclared_dialect(tag, stored) {
                 summarize
             } else {
                 summarize_for_default_dialect
@@ -106,8 +108,7 @@ impl<'a> StagedCatalog<'a> {
 
     /// Whether the tag is stored with this SQL and without the default dialect, as before an
     /// upgrade. Declaring the dialect without a need would make it a changed definition.
-    fn has_undeclared_dialect(&self, tag: &TagDefinition) -> bool {
-        let stored = self.catalog.tag_at(tag.name.as_str(), self.catalog.applied);
+    fn has_undeclared_dialect(tag: &TagDefinition, stored: Option<&TagDefinition>) -> bool {
         stored.is_some_and(|stored| {
             let (_, query) = split_views(stored.executed_sql());
             stored.sql == tag.sql && !query.starts_with(DEFAULT_DIALECT)

@@ -204,8 +204,14 @@ impl Fields<'_> {
         ];
         let value = self.choice("value", &choices).cloned();
         let column = self.optional_name("column");
-        let column = column.map(|(name, _)| EventValue::Column(name));
-        column.or(value).or(Some(EventValue::Time))
+        let skips = self.flag("skip_blanks");
+        let Some((column, _)) = column else {
+            return value.or(Some(EventValue::Time));
+        };
+        Some(match skips {
+            Some((true, _)) => EventValue::Column(column),
+            _ => EventValue::RowColumn(column, skips.is_some()),
+        })
     }
 
     fn preference(&mut self) -> Option<PreferenceForm> {

@@ -258,7 +258,12 @@ impl ToDocument for RowForm {
                 EventValue::Time => keys.text("value", "time"),
                 EventValue::Date => keys.text("value", "date"),
                 EventValue::DaysSince => keys.text("value", "days_since"),
-                EventValue::Column(column) => keys.text("column", column),
+                EventValue::Column(column) => keys
+                    .text("column", column)
+                    .with("skip_blanks", Node::Flag(true)),
+                EventValue::RowColumn(column, explicit) => keys
+                    .text("column", column)
+                    .unless_true("skip_blanks", !explicit),
             },
             Computation::Preference(form) => keys
                 .text("column", &form.column)

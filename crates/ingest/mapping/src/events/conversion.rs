@@ -453,9 +453,11 @@ impl Converter<'_> {
                 }
             }
             Computation::Recommend(form) => form.column = self.column(&form.column)?,
-            Computation::First(EventValue::Column(old))
-            | Computation::Last(EventValue::Column(old)) => *old = self.column(old)?,
-            Computation::First(_) | Computation::Last(_) => {}
+            Computation::First(value) | Computation::Last(value) => {
+                if let EventValue::Column(column) | EventValue::RowColumn(column, _) = value {
+                    *column = self.column(column)?;
+                }
+            }
         }
         Some(())
     }

@@ -57,7 +57,7 @@ level: derived
 category: 肌肤
 owner: data
 refresh: on_load
-last: {table: skin_tests, column: skin_type}
+last: {table: skin_tests, column: skin_type, skip_blanks: true}
 tests:
   - accepted: [干性, 油性, 敏感性, 混合性]
 values:
@@ -78,7 +78,7 @@ level: derived
 category: 肌肤
 owner: data
 refresh: on_load
-last: {table: skin_tests, column: concern}
+last: {table: skin_tests, column: concern, skip_blanks: true}
 ---
 tag: favorite_category
 display: {zh: 偏好品类, en: Favorite category}

@@ -54,7 +54,7 @@ level: derived
 category: 体检/最新值
 owner: data
 refresh: on_load
-last: {table: checkups, column: systolic}
+last: {table: checkups, column: systolic, skip_blanks: true}
 ---
 tag: diastolic
 display: {zh: 舒张压, en: Diastolic pressure}
@@ -63,7 +63,7 @@ level: derived
 category: 体检/最新值
 owner: data
 refresh: on_load
-last: {table: checkups, column: diastolic}
+last: {table: checkups, column: diastolic, skip_blanks: true}
 ---
 tag: glucose
 display: {zh: 空腹血糖, en: Fasting glucose}
@@ -72,7 +72,7 @@ level: derived
 category: 体检/最新值
 owner: data
 refresh: on_load
-last: {table: checkups, column: glucose}
+last: {table: checkups, column: glucose, skip_blanks: true}
 ---
 tag: bmi
 display: {zh: 体重指数, en: BMI}
@@ -81,7 +81,7 @@ level: derived
 category: 体检/最新值
 owner: data
 refresh: on_load
-last: {table: checkups, column: bmi}
+last: {table: checkups, column: bmi, skip_blanks: true}
 ---
 tag: systolic_trend
 display: {zh: 血压趋势, en: Pressure trend}
@@ -130,7 +130,7 @@ level: derived
 category: 生活方式
 owner: data
 refresh: on_load
-last: {table: questionnaires, column: smokes}
+last: {table: questionnaires, column: smokes, skip_blanks: true}
 ---
 tag: sleep_hours
 display: {zh: 睡眠时长, en: Hours of sleep}
@@ -139,7 +139,7 @@ level: derived
 category: 生活方式
 owner: data
 refresh: on_load
-last: {table: questionnaires, column: sleep_hours}
+last: {table: questionnaires, column: sleep_hours, skip_blanks: true}
 ---
 tag: activity_level
 display: {zh: 运动水平, en: Activity level}

@@ -36,6 +36,7 @@ fn stored_forms() -> Vec<Value> {
         json!({"first": "date"}),
         json!({"last": "days_since"}),
         json!({"last": {"column": "store"}}),
+        json!({"last": {"row_column": ["store", true]}}),
         json!({"recommend": {"column": "item", "separator": "; ", "options": {"top": 3,
             "tags": ["city"], "only": ["a"], "include_bought": true,
             "reasons": {"purchase": "a", "tag": "b", "default": "c"}}}}),

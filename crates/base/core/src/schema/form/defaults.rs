@@ -2,12 +2,12 @@
 //! count or a sum is 0 for a person without rows.
 
 use super::{
-    definition::{AggregateForm, Computation},
+    definition::{AggregateForm, Computation, EventValue},
     tag_form::TagForm,
     whole_days::rewrite_text,
 };
 use crate::{
-    Value,
+    Message, Value,
     meanings::has_new_meanings,
     schema::{OnMissing, TagDefinition, TagKind},
     segment::Scope,
@@ -38,6 +38,27 @@ impl TagDefinition {
             }
             _ => {}
         }
+    }
+
+    /// Makes a `first` or `last` tag that omits `skip_blanks` skip them if the `stored` tag does,
+    /// or if nodes of version 0.5.0 may run, which always do. Returns a problem if it cannot.
+    pub fn resolve_blanks(&mut self, stored: Option<&Self>, level: u32) -> Option<Message> {
+        use Computation::{First, Last};
+        use EventValue::{Column, RowColumn};
+        if let Some(TagForm::Rows(form)) = self.form.as_deref_mut()
+            && let First(value) | Last(value) = &mut form.computation
+            && let RowColumn(column, explicit) = value.clone()
+        {
+            let stored = stored.and_then(|tag| Some(&tag.form.as_ref()?.over_rows()?.computation));
+            let is_old = !has_new_meanings(level);
+            if !explicit && (is_old || matches!(stored, Some(First(Column(_)) | Last(Column(_))))) {
+                *value = Column(column);
+            } else if is_old {
+                let problem = "`skip_blanks: false` requires that the upgrade is finalized";
+                return Some(Message::from(problem.to_owned()));
+            }
+        }
+        None
     }
 
     /// Whether the tag is a count or a sum that gives 0 to people without rows because it omits

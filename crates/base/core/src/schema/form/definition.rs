@@ -127,8 +127,10 @@ pub enum EventValue {
     Date,
     /// The number of calendar days from the row's time until `now()`.
     DaysSince,
-    /// A column. Rows in which it is NULL do not count.
+    /// A column. Rows in which it is NULL do not count: `skip_blanks: true`.
     Column(Name),
+    /// A column, also if it is NULL. The flag is set if the document says `skip_blanks: false`.
+    RowColumn(Name, bool),
 }
 
 /// The settings of a `preference` tag.

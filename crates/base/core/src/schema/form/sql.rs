@@ -191,17 +191,16 @@ fn event_sql(
     extreme: &str,
     kind: TagKind,
 ) -> Result<String, String> {
-    let (select, column) = match value {
+    // Among equal times, `min_by` and `max_by` return the smallest value that is not NULL.
+    let chosen = |column: &Name| converted(&format!("{extreme}_by({}, ts)", quoted(column)), kind);
+    let (select, not_null) = match value {
         EventValue::Time => (format!("{extreme}(ts)"), None),
         EventValue::Date => (format!("CAST({extreme}(ts) AS DATE)"), None),
         EventValue::DaysSince => (format!("days_between({extreme}(ts), now())"), None),
-        EventValue::Column(column) => {
-            // Among equal times, `min_by` and `max_by` return the smallest value.
-            let chosen = format!("{extreme}_by({}, ts)", quoted(column));
-            (converted(&chosen, kind), Some(column))
-        }
+        EventValue::Column(column) => (chosen(column), Some(column)),
+        EventValue::RowColumn(column, _) => (chosen(column), None),
     };
-    let source = rows.source(true, column)?;
+    let source = rows.source(true, not_null)?;
     Ok(format!(
         "SELECT oneid, {select} AS value\n{source}\nGROUP BY oneid"
     ))

@@ -57,6 +57,16 @@ impl TableSchema {
 }
 
 impl RowForm {
+    /// The column whose value a `first` or `last` tag has.
+    pub fn copied_column(&self) -> Option<&Name> {
+        use EventValue::{Column, RowColumn};
+        match &self.computation {
+            Computation::First(Column(column) | RowColumn(column, _))
+            | Computation::Last(Column(column) | RowColumn(column, _)) => Some(column),
+            _ => None,
+        }
+    }
+
     /// The tag's kind if its document specifies none.
     ///
     /// # Errors
@@ -87,7 +97,7 @@ impl RowForm {
                 EventValue::Time => TagKind::Timestamp,
                 EventValue::Date => TagKind::Date,
                 EventValue::DaysSince => TagKind::Int,
-                EventValue::Column(column) => kind_of(column)?,
+                EventValue::Column(column) | EventValue::RowColumn(column, _) => kind_of(column)?,
             },
             Computation::Preference(form) if form.top > 1 => TagKind::Set,
             Computation::Preference(_) | Computation::Rfm(_) => TagKind::Category,
@@ -110,7 +120,7 @@ impl RowForm {
                 EventValue::Date => (kind == TagKind::Date, "date"),
                 EventValue::DaysSince => (kind == TagKind::Int, "int"),
                 // The kind is checked when the derived SQL is type-checked.
-                EventValue::Column(_) => return Ok(()),
+                EventValue::Column(_) | EventValue::RowColumn(..) => return Ok(()),
             },
             Computation::Preference(form) if form.top > 1 => (kind == TagKind::Set, "set"),
             Computation::Preference(_) => (is_string || kind == TagKind::Set, "category or set"),
@@ -135,9 +145,7 @@ impl RowForm {
                 form.column.as_ref(),
                 form.column.as_ref().filter(|_| !form.function.is_count()),
             ),
-            Computation::First(EventValue::Column(column))
-            | Computation::Last(EventValue::Column(column)) => (true, Some(column), None),
-            Computation::First(_) | Computation::Last(_) => (true, None, None),
+            Computation::First(_) | Computation::Last(_) => (true, self.copied_column(), None),
             Computation::Preference(form) => (false, Some(&form.column), form.amount.as_ref()),
             Computation::Rfm(form) => (true, None, Some(&form.amount)),
             Computation::Recommend(form) => (true, Some(&form.column), None),

@@ -76,6 +76,20 @@ fn a_form_has_other_sql_at_level_8_only_if_it_is_reported() {
 }
 
 #[test]
+fn a_tag_skips_blanks_by_default_only_if_it_did_or_at_level_8() {
+    let last = |keys: &str| tag(&format!("last: {{table: events, column: qty{keys}}}"));
+    let old = last(", skip_blanks: true");
+    for (stored, level, skips) in [(None, 9, false), (Some(&old), 9, true), (None, 8, true)] {
+        let mut omitted = last("");
+        assert!(omitted.resolve_blanks(stored, level).is_none());
+        assert_eq!(omitted.form == old.form, skips);
+        let mut explicit = last(", skip_blanks: false");
+        assert_eq!(explicit.resolve_blanks(stored, level).is_some(), level == 8);
+        assert_ne!(explicit.form, old.form);
+    }
+}
+
+#[test]
 fn sql_that_compares_a_column_changes_only_if_that_is_a_date() {
     let sql = tag("sql: SELECT oneid, 1 AS value FROM people");
     for (column, is_changed) in [("birthday", true), ("last_order", false)] {
