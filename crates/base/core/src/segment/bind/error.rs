@@ -1,6 +1,5 @@
 //! Errors of binding an expression tree to a plan.
 
-use super::place;
 use crate::{
     Message, ToMessage,
     diagnostic::Diagnostic,
@@ -10,7 +9,7 @@ use crate::{
         SEGMENT_DEPTH_MAX, SEGMENT_NESTED_BYTES_MAX, SEGMENT_NODES_MAX, SEGMENT_SELECTIONS_MAX,
     },
     schema::Name,
-    segment::{Position, measure::TreeError},
+    segment::measure::TreeError,
     time::TimeError,
 };
 
@@ -226,31 +225,6 @@ impl BindError {
             Self::Literal { fragment, .. } => {
                 Diagnostic::new("invalid_time").with("fragment", shown(fragment))
             }
-        }
-    }
-
-    /// The error's position in the expression's source text, if a search of the text finds it.
-    pub fn position(&self, text: &str) -> Option<Position> {
-        match self {
-            Self::UnknownTag { name, .. }
-            | Self::UnknownVersion { name, .. }
-            | Self::UnknownTable { name, .. }
-            | Self::UnknownColumn { name, .. } => place::of_name(text, name.as_str()),
-            Self::UnknownSegment { name, .. }
-            | Self::UnknownList { name, .. }
-            | Self::Nodes { name }
-            | Self::Strings { name }
-            | Self::Depth { name } => place::of_text(text, name.as_str()),
-            Self::Cycle { names } => place::of_text(text, names.first()?.as_str()),
-            Self::Type { fragment, .. } | Self::Literal { fragment, .. } => {
-                place::of_fragment(text, fragment)
-            }
-            Self::Tree(_)
-            | Self::Zone(_)
-            | Self::AsOf(_)
-            | Self::Selections
-            | Self::RowScope
-            | Self::Definition(_) => None,
         }
     }
 }

@@ -19,7 +19,6 @@ mod lines;
 mod list;
 mod literal;
 mod metric;
-mod place;
 mod predicate;
 mod rows;
 mod scope;

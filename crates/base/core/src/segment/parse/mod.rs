@@ -21,4 +21,3 @@ pub(super) use self::error::{Parsed, Placed, Problem};
 pub(super) use self::interval::negate;
 pub use self::text::parse;
 pub(crate) use self::text::parse_row_value;
-pub(super) use self::token::tokens;

@@ -8,7 +8,7 @@ use sqlparser::{
 use super::error::{Parsed, Problem};
 
 /// The tokens other than whitespace and comments, each with the byte offset of its start.
-pub(in crate::segment) fn tokens(text: &str) -> Parsed<Vec<(Token, usize)>> {
+pub(super) fn tokens(text: &str) -> Parsed<Vec<(Token, usize)>> {
     let mut raw = Vec::new();
     let done = Tokenizer::new(&GenericDialect {}, text).tokenize_with_location_into_buf(&mut raw);
     let mut places = Places::new(text);

@@ -47,13 +47,9 @@ fn parts_are_local_to_the_time_zone_of_the_segment() {
 
 #[test]
 fn invalid_uses_are_explained() {
-    refused("month(age) = 1", 1, &["a date or timestamp is required"]);
-    refused(
-        "days_until_anniversary(city) = 0",
-        1,
-        &["date or timestamp"],
-    );
-    refused("hour(birthday) = 1", 1, &["`birthday` is a date"]);
+    refused("month(age) = 1", &["a date or timestamp is required"]);
+    refused("days_until_anniversary(city) = 0", &["date or timestamp"]);
+    refused("hour(birthday) = 1", &["`birthday` is a date"]);
     for (text, expected) in [
         ("month() = 1", "usage: month(time)"),
         ("date_part('mont', x) = 1", "did you mean 'month'?"),

@@ -86,17 +86,14 @@ fn growth_in_growth_is_refused_before_it_is_large() {
 fn growth_meets_numbers() {
     refused(
         "growth(age, order) > growth(order, age)",
-        1,
         &["two growth() calls cannot be compared"],
     );
     refused(
         "growth(age, order, on_zero => 'infinite') + 1 > 2",
-        1,
         &["'infinite' cannot be used as a number", "compare it"],
     );
     refused(
         "growth(city, age) > 1",
-        1,
         &["`city` has type text, but a number is required"],
     );
 }

@@ -96,12 +96,10 @@ fn questions_over_one_table_share_their_source() {
 fn names_are_looked_for_in_the_tables_only() {
     refused(
         "EXISTS (SELECT 1 FROM evnts)",
-        23,
         &["table `evnts` does not exist", "did you mean `events`?"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events WHERE amuont > 1)",
-        36,
         &[
             "column `amuont` does not exist in `events`",
             "did you mean `amount`?",
@@ -109,37 +107,30 @@ fn names_are_looked_for_in_the_tables_only() {
     );
     refused(
         "EXISTS (SELECT 1 FROM events WHERE gender = 'f')",
-        36,
         &["it is a tag, which a subquery cannot read"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events WHERE orders.amount > 1)",
-        36,
         &["unknown table qualifier"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN products ON events.sku = products.sku WHERE price > 1)",
-        79,
         &["is ambiguous", "as in events.price"],
     );
     refused(
         "EXISTS (SELECT 1 FROM products)",
-        1,
         &["reference table", "JOIN it"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN orders ON events.sku = orders.id)",
-        1,
         &["`orders` is not a reference table"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN products ON events.sku = products.brand)",
-        1,
         &["does not match the key of `products`", "sku"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN products ON events.qty = products.sku)",
-        1,
         &["`qty` has type int but `sku` has type text"],
     );
 }
@@ -148,22 +139,18 @@ fn names_are_looked_for_in_the_tables_only() {
 fn aggregates_take_what_they_can_compute() {
     refused(
         "(SELECT sum(sku) FROM events) > 1",
-        1,
         &["`sku` has type text, but a number is required"],
     );
     refused(
         "(SELECT max(paid) FROM events)",
-        1,
         &["boolean values cannot be ordered", "use EXISTS"],
     );
     refused(
         "(SELECT last(level) FROM profile) > 1",
-        1,
         &["`profile` has no time column, which last() requires"],
     );
     refused(
         "(SELECT count(*) FROM events)",
-        1,
         &["expected a condition but found type int"],
     );
 }
@@ -193,21 +180,18 @@ fn rows_in_order_have_conditions_of_their_own() {
 #[test]
 fn rows_without_a_time_have_no_order() {
     let no_time = ["`profile` has no time", "table convert profile --time"];
-    refused("sequence('(?1)', profile, level = 1)", 1, &no_time);
-    refused("funnel_step(60, profile, level = 1) > 0", 1, &no_time);
+    refused("sequence('(?1)', profile, level = 1)", &no_time);
+    refused("funnel_step(60, profile, level = 1) > 0", &no_time);
     refused(
         "sequence('(?1)', products, brand = 'a')",
-        1,
         &["from reference table"],
     );
     refused(
         "sequence('(?1)', events, gender = 'f')",
-        26,
         &["column `gender` does not exist", "it is a tag"],
     );
     refused(
         "sequence('(?1)', events, qty)",
-        26,
         &["expected a condition but found"],
     );
 }

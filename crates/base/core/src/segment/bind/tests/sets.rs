@@ -90,13 +90,6 @@ fn cycles_name_the_way_around() {
     let text = "segment('a')";
     let error = bound(&world, text).expect_err("a cycle");
     assert_eq!(error.to_string(), "segment `b` refers to itself: b → c → b");
-    assert_eq!(
-        bound(&world, "segment('b')")
-            .expect_err("a cycle")
-            .position("segment('b')")
-            .map(|p| p.column),
-        Some(9)
-    );
 }
 
 #[test]
@@ -108,7 +101,6 @@ fn unknown_segments_name_the_nearest() {
         error.to_string(),
         "segment `sleping` does not exist; did you mean `sleeping`?"
     );
-    assert_eq!(error.position(text).map(|place| place.column), Some(20));
 }
 
 #[test]
@@ -201,7 +193,6 @@ fn a_list_is_bound_by_name_and_gets_its_people_later() {
     assert_eq!(half.with_list(&other, &people).list(), None);
     refused(
         "is_vip OR list('stuff')",
-        16,
         &["list `stuff` does not exist", "`staff`"],
     );
 }

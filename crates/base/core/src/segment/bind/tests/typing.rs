@@ -156,7 +156,6 @@ fn lists_of_numbers_have_the_type_of_their_value() {
 fn misfits_say_what_to_write() {
     refused(
         "age = '25'",
-        1,
         &[
             "expected a number but found the string '25'",
             "without quotes",
@@ -164,56 +163,45 @@ fn misfits_say_what_to_write() {
     );
     refused(
         "is_vip AND age = city",
-        12,
         &["incompatible types int and text"],
     );
-    refused("is_vip = 1", 1, &["only with another boolean"]);
-    refused("is_vip < TRUE", 1, &["boolean values cannot be ordered"]);
-    refused("city < 'b'", 1, &["category values cannot be ordered"]);
-    refused("city BETWEEN 'a' AND 'b'", 1, &["cannot be ordered"]);
-    refused("COALESCE(city, 'x') >= 'b'", 1, &["cannot be ordered"]);
-    refused("age", 1, &["expected a condition but found type int"]);
+    refused("is_vip = 1", &["only with another boolean"]);
+    refused("is_vip < TRUE", &["boolean values cannot be ordered"]);
+    refused("city < 'b'", &["category values cannot be ordered"]);
+    refused("city BETWEEN 'a' AND 'b'", &["cannot be ordered"]);
+    refused("COALESCE(city, 'x') >= 'b'", &["cannot be ordered"]);
+    refused("age", &["expected a condition but found type int"]);
     refused(
         "age LIKE 'a%'",
-        1,
         &["`age` has type int, but text is required"],
     );
-    refused("prefix(birthday, 'a')", 1, &["text is required"]);
+    refused("prefix(birthday, 'a')", &["text is required"]);
     refused(
         "city + 1 > 2",
-        1,
         &["`city` has type text, but a number is required"],
     );
-    refused("last_order - first_order > 3", 1, &["use days_between"]);
-    refused("birthday + 1 > now()", 1, &["add an INTERVAL"]);
+    refused("last_order - first_order > 3", &["use days_between"]);
+    refused("birthday + 1 > now()", &["add an INTERVAL"]);
     refused(
         "age + INTERVAL '1 day' > now()",
-        1,
         &["`age` has type int, but a date or timestamp is required"],
     );
     refused(
         "date_trunc('day', city) = now()",
-        1,
         &["a date or timestamp is required"],
     );
-    refused(
-        "CASE WHEN age THEN 1 END = 1",
-        11,
-        &["expected a condition"],
-    );
+    refused("CASE WHEN age THEN 1 END = 1", &["expected a condition"]);
     refused(
         "CASE WHEN is_vip THEN 1 ELSE 'a' END = 1",
-        1,
         &["expected a number but found the string"],
     );
-    refused("COALESCE(age, is_vip) = 1", 1, &["incompatible types"]);
-    refused("city IN (1)", 1, &["cannot compare text with int"]);
+    refused("COALESCE(age, is_vip) = 1", &["incompatible types"]);
+    refused("city IN (1)", &["cannot compare text with int"]);
     refused(
         "last_order > 'yesterday'",
-        1,
         &["invalid literal", "not a timestamp"],
     );
-    refused("birthday = '2024-05-17 10:00'", 1, &["not a date"]);
+    refused("birthday = '2024-05-17 10:00'", &["not a date"]);
 }
 
 #[test]
@@ -222,30 +210,28 @@ fn sets_are_asked_by_functions_of_their_own() {
         "expected a single value but found the set `interests`",
         "use has_any(interests, ",
     ];
-    for (text, column) in [
-        ("interests = 'a'", 1),
-        ("age = 1 AND 'a' <> interests", 20),
-        ("interests < 'a'", 1),
-        ("interests IN ('a', 'b')", 1),
-        ("interests BETWEEN 'a' AND 'b'", 1),
-        ("interests LIKE 'a%'", 1),
-        ("contains(interests, 'a')", 10),
-        ("lower(interests) = 'a'", 7),
-        ("coalesce(interests, 'a') = 'a'", 10),
-        ("CASE WHEN is_vip THEN interests END IS NULL", 23),
-        ("interests + 1 > 2", 1),
-        ("interests", 1),
+    for text in [
+        "interests = 'a'",
+        "age = 1 AND 'a' <> interests",
+        "interests < 'a'",
+        "interests IN ('a', 'b')",
+        "interests BETWEEN 'a' AND 'b'",
+        "interests LIKE 'a%'",
+        "contains(interests, 'a')",
+        "lower(interests) = 'a'",
+        "coalesce(interests, 'a') = 'a'",
+        "CASE WHEN is_vip THEN interests END IS NULL",
+        "interests + 1 > 2",
+        "interests",
     ] {
-        refused(text, column, &several);
+        refused(text, &several);
     }
     refused(
         "has_any(city, 'a')",
-        1,
         &["`city` has type text", "use `=` or IN"],
     );
     refused(
         "has_all(age, 'a')",
-        1,
         &["`age` has type int", "a tag of kind set"],
     );
     let NodeKind::Has { texts, all, .. } = leaf("has_all(interests, 'b', 'a', 'b')").kind else {
@@ -257,15 +243,13 @@ fn sets_are_asked_by_functions_of_their_own() {
 }
 
 #[test]
-fn unknown_tags_name_the_nearest_and_their_place() {
+fn unknown_tags_name_the_nearest() {
     refused(
         "is_vip AND  gendr = 'f'",
-        13,
         &["tag `gendr` does not exist; did you mean `gender`?"],
     );
     refused(
         "is_vip AND \"Zzzzz\" = 'f'",
-        12,
         &["tag `zzzzz` does not exist"],
     );
 }

@@ -180,9 +180,9 @@ pub(super) fn plan(text: &str) -> Plan {
     bound(&World::empty(), text).unwrap_or_else(|error| panic!("{text}: {error}"))
 }
 
-/// Asserts that `text` fails to bind, with a message containing `parts` and pointing at `column`.
+/// Asserts that `text` fails to bind, with a message containing `parts`.
 #[track_caller]
-pub(super) fn refused(text: &str, column: u32, parts: &[&str]) {
+pub(super) fn refused(text: &str, parts: &[&str]) {
     use std::error::Error;
     let error = bound(&World::empty(), text).expect_err(text);
     let source = error.source().map(|s| format!(": {s}")).unwrap_or_default();
@@ -190,6 +190,4 @@ pub(super) fn refused(text: &str, column: u32, parts: &[&str]) {
     for part in parts {
         assert!(message.contains(part), "{text}: {message}");
     }
-    let place = error.position(text).map(|place| place.column);
-    assert_eq!(place, Some(column), "{text}: {message}");
 }
