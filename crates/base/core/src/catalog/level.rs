@@ -27,12 +27,6 @@ pub const MIN_SERVING_LEVEL: u32 = 8;
 /// lines or totals. Workers must support it too.
 pub const RELATED_TABLES_LEVEL: u32 = 8;
 
-/// The level from which the history of people's consent is stored.
-pub const CONSENT_LEVEL: u32 = 8;
-
-/// The level from which a table may declare `next_file`, and problems with its files are stored.
-pub const NEXT_FILE_LEVEL: u32 = 8;
-
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
 pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
@@ -41,17 +35,9 @@ pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
 /// mirrored, and revoking a token also revokes the tokens that it created.
 pub const RECOVERY_LEVEL: u32 = 7;
 
-/// The level from which a deletion of attributes is limited to the account that it names. Workers
-/// must support it too.
-pub const ACCOUNT_DELETION_LEVEL: u32 = 7;
-
 /// The level from which keys may be table-wide, rows may be deleted or replaced, and tables may be
 /// converted. Workers must support it too.
 pub const ROW_CHANGES_LEVEL: u32 = 6;
-
-/// The level from which definitions and lists record their creator, secrets may be stored, and
-/// deliveries and campaigns may store state that version 0.2.0 does not know.
-pub const GUARDS_LEVEL: u32 = 6;
 
 /// The level from which dashboards, saved event analyses, value labels and tags that refresh after
 /// a load may be stored, and the time zone may be changed.
@@ -60,10 +46,6 @@ pub const ANALYSIS_LEVEL: u32 = 6;
 /// The level from which people may be erased or may refuse a purpose, and data may expire. Workers
 /// must support it too.
 pub const PRIVACY_LEVEL: u32 = 6;
-
-/// The level from which campaigns may branch, start on events and have versions, and messages may
-/// have coupons, tracked links, a send time or an approval.
-pub const JOURNEYS_LEVEL: u32 = 6;
 
 /// The level from which large journal entries have packed columns. Workers must support it too.
 pub const PACKED_JOURNAL_LEVEL: u32 = 6;
