@@ -2,12 +2,7 @@
 //! metrics.
 
 use super::{definition::BusinessEvent, metric::Metric};
-use crate::{
-    catalog::Catalog,
-    id::LogIndex,
-    schema::TableSchema,
-    segment::{SavedSegment, Scope, TagSlot},
-};
+use crate::{catalog::Catalog, id::LogIndex, schema::TableSchema, segment::Scope};
 
 /// A [`Scope`] of definitions outside a catalog. If several have one name, the first is used.
 #[derive(Debug, Clone, Copy, Default)]
@@ -21,26 +16,6 @@ pub struct Definitions<'a> {
 }
 
 impl Scope for Definitions<'_> {
-    fn tag(&self, _name: &str) -> Option<TagSlot> {
-        None
-    }
-
-    fn tag_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn segment(&self, _name: &str) -> Option<SavedSegment> {
-        None
-    }
-
-    fn segment_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn list_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     fn table(&self, name: &str) -> Option<TableSchema> {
         let mut tables = self.tables.iter();
         tables.find(|one| one.name.as_str() == name).cloned()
@@ -90,26 +65,6 @@ impl Catalog {
 }
 
 impl Scope for EventScope<'_> {
-    fn tag(&self, _name: &str) -> Option<TagSlot> {
-        None
-    }
-
-    fn tag_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn segment(&self, _name: &str) -> Option<SavedSegment> {
-        None
-    }
-
-    fn segment_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn list_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     fn table(&self, name: &str) -> Option<TableSchema> {
         let mut table = self.catalog.table_at(name, self.index)?.clone();
         let zone = || self.catalog.zone_at(self.index).to_owned();

@@ -370,10 +370,6 @@ impl Scope for Defined<'_> {
         names(&self.segments)
     }
 
-    fn list_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     fn business_event(&self, name: &str) -> Option<BusinessEvent> {
         self.events.get(name).copied().cloned()
     }

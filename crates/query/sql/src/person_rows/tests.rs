@@ -7,7 +7,7 @@ use tagma_core::id::RowSeq;
 use tagma_core::journal::Retraction;
 use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{Plan, SavedSegment, Scope, TagSlot, bind, parse};
+use tagma_core::segment::{Plan, Scope, bind, parse};
 use tagma_core::{AsOf, LogIndex, Value};
 use tagma_engine::alive::LiveBitmap;
 use tagma_engine::eval::{Evaluator, Program, RowLeaves, ShardView};
@@ -22,26 +22,6 @@ pub(super) const PEOPLE: u32 = 4;
 struct Tables(Vec<TableSchema>);
 
 impl Scope for Tables {
-    fn tag(&self, _: &str) -> Option<TagSlot> {
-        None
-    }
-
-    fn tag_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn segment(&self, _: &str) -> Option<SavedSegment> {
-        None
-    }
-
-    fn segment_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn list_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     fn table(&self, name: &str) -> Option<TableSchema> {
         self.0.iter().find(|t| t.name.as_str() == name).cloned()
     }

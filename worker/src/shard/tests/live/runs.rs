@@ -7,7 +7,7 @@ use tagma_core::document::{Document, parse_documents_with};
 use tagma_core::job::{EARLIER_VERSION_PREFIX, RulePlan, ShardPlan, TagJobSpec, TagManifestEntry};
 use tagma_core::live::{InputVersion, LiveRecipe, VersionKey};
 use tagma_core::schema::{Name, TableSchema, TagDefinition};
-use tagma_core::segment::{SavedSegment, Scope, TagSlot, bind_many};
+use tagma_core::segment::{Scope, TagSlot, bind_many};
 use tagma_core::{AsOf, LogIndex, ShardEpoch, TagVersion};
 use tagma_engine::section::SectionFormat;
 use tagma_store::Store;
@@ -107,22 +107,6 @@ impl Scope for Catalog {
             .iter()
             .find(|one| one.name.as_str() == tag)
             .map(slot)
-    }
-
-    fn tag_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn segment(&self, _: &str) -> Option<SavedSegment> {
-        None
-    }
-
-    fn segment_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn list_names(&self) -> Vec<String> {
-        Vec::new()
     }
 
     fn table(&self, table: &str) -> Option<TableSchema> {

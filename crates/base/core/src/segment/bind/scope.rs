@@ -26,20 +26,30 @@ pub struct SavedSegment {
 /// Looks up definitions at one log index. The binder passes names in lower case.
 pub trait Scope {
     /// The tag with that name, or else the only tag with that display name.
-    fn tag(&self, name: &str) -> Option<TagSlot>;
+    fn tag(&self, _name: &str) -> Option<TagSlot> {
+        None
+    }
     /// A version of the tag whose newest version is `newest`. The default suits scopes that only
     /// check types; a scope whose plans are evaluated must override it.
     fn tag_version(&self, newest: &TagSlot, _choice: VersionChoice) -> VersionLookup {
         VersionLookup::Found(newest.clone())
     }
     /// All tag names, for hints.
-    fn tag_names(&self) -> Vec<String>;
+    fn tag_names(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// The saved segment of that name.
-    fn segment(&self, name: &str) -> Option<SavedSegment>;
+    fn segment(&self, _name: &str) -> Option<SavedSegment> {
+        None
+    }
     /// All segment names, for hints.
-    fn segment_names(&self) -> Vec<String>;
+    fn segment_names(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// The names of all static lists.
-    fn list_names(&self) -> Vec<String>;
+    fn list_names(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// The table of that name. Without a `timezone` its dates are local to the zone that the
     /// outermost expression was bound with; a scope that knows the cluster's fills it in.
     fn table(&self, name: &str) -> Option<TableSchema>;

@@ -4,7 +4,7 @@ use crate::{
     id::AsOf,
     schema::{Name, TableSchema, TagKind},
     segment::{
-        Node, NodeKind, Plan, Predicate, SavedSegment, Scope, TagSlot, bind, parse,
+        Node, NodeKind, Plan, Predicate, Scope, TagSlot, bind, parse,
         scalar::{EvalError, Input, contains_person, eval, matches},
     },
     value::{Value, ValueType},
@@ -34,22 +34,6 @@ impl Scope for Tags {
             kind,
             version: None,
         })
-    }
-
-    fn tag_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn segment(&self, _: &str) -> Option<SavedSegment> {
-        None
-    }
-
-    fn segment_names(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn list_names(&self) -> Vec<String> {
-        Vec::new()
     }
 
     fn table(&self, _: &str) -> Option<TableSchema> {
