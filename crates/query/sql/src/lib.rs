@@ -28,6 +28,7 @@ mod lowering;
 pub mod metrics;
 mod owners;
 pub mod person_rows;
+mod plan_methods;
 mod planning;
 pub mod run;
 mod runtime;

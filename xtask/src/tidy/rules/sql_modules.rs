@@ -23,6 +23,7 @@ const MODULES: &[&str] = &[
     // Stored rows.
     "arrow_types",
     "values",
+    "plan_methods",
     "metrics",
     "limits",
     "run",
