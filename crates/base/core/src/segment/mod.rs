@@ -7,6 +7,7 @@
 mod admit;
 mod bind;
 mod calendar_field;
+mod children;
 mod conjuncts;
 mod definition;
 mod expression_input;
