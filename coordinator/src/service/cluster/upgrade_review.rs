@@ -49,8 +49,9 @@ pub(crate) struct UpgradeChange {
 }
 
 /// What an upgrade can change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum ChangedKind {
     Tag,
     Segment,
@@ -63,13 +64,7 @@ pub(crate) enum ChangedKind {
 impl ChangedKind {
     /// Its name in the API.
     pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Tag => "tag",
-            Self::Segment => "segment",
-            Self::Consent => "consent",
-            Self::Campaign => "campaign",
-            Self::Delivery => "delivery",
-        }
+        self.into()
     }
 }
 

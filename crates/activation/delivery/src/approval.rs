@@ -10,7 +10,8 @@ use crate::{Error, Host, Result, channel, codec::to_json, inputs::DeliveryInputs
 const NOTE_BYTES_MAX: usize = 1_000;
 
 /// Why approval is requested.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum ApprovalCause {
     /// There are more people than the policy allows.
     Size,
@@ -25,12 +26,7 @@ pub enum ApprovalCause {
 impl ApprovalCause {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Size => "size",
-            Self::Growth => "growth",
-            Self::Edit => "edit",
-            Self::Redefinition => "redefinition",
-        }
+        self.into()
     }
 }
 

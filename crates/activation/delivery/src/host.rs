@@ -196,8 +196,9 @@ pub struct TagChange {
 }
 
 /// Why a wave of entries into a campaign is unusual.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum WaveCause {
     /// A tag or segment has a new definition.
     Redefinition,
@@ -214,13 +215,7 @@ pub enum WaveCause {
 impl WaveCause {
     /// The name in the API and in outcome rows.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Redefinition => "redefinition",
-            Self::Rollback => "rollback",
-            Self::Undo => "undo",
-            Self::Volume => "volume",
-            Self::Bulk => "bulk",
-        }
+        self.into()
     }
 }
 

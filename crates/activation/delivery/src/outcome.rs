@@ -8,6 +8,8 @@ use crate::spec::Cost;
 /// The state of one person's message. Every person in a delivery has exactly one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Outcome {
     /// Not decided yet, or being sent right now.
     Pending,
@@ -42,16 +44,7 @@ impl Outcome {
 
     /// The name in the API and in the outcomes table.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Pending => "pending",
-            Self::Accepted => "accepted",
-            Self::Delivered => "delivered",
-            Self::AwaitingStaff => "awaiting_staff",
-            Self::Failed => "failed",
-            Self::Skipped => "skipped",
-            Self::HeldOut => "held_out",
-            Self::Unknown => "unknown",
-        }
+        self.into()
     }
 
     /// Whether the message has reached the person, or still may.

@@ -191,7 +191,8 @@ pub struct TestSend {
 }
 
 /// The state of a delivery.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum DeliveryState {
     /// A send that waits for a second user's approval.
     AwaitingApproval,
@@ -214,16 +215,7 @@ pub enum DeliveryState {
 impl DeliveryState {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::AwaitingApproval => "awaiting_approval",
-            Self::Scheduled => "scheduled",
-            Self::Preparing => "preparing",
-            Self::Running => "running",
-            Self::Paused => "paused",
-            Self::Held => "held",
-            Self::Completed => "completed",
-            Self::Cancelled => "cancelled",
-        }
+        self.into()
     }
 
     /// Whether the delivery is neither completed nor cancelled.

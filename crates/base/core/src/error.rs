@@ -13,7 +13,21 @@ const FULL_DISK_RETRY_MS: u64 = 1_000;
 ///
 /// Every public error of the workspace has `kind()`. The mapping to gRPC and HTTP codes is in one
 /// place, in the proto crate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::IntoStaticStr,
+    strum::Display,
+)]
+#[strum(serialize_all = "snake_case")]
 pub enum ErrorKind {
     /// The request is wrong: change it before sending it again.
     Invalid,
@@ -66,28 +80,7 @@ impl ErrorKind {
 
     /// The stable name used in JSON, metrics and gRPC error details.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Invalid => "invalid",
-            Self::NotFound => "not_found",
-            Self::AlreadyExists => "already_exists",
-            Self::Conflict => "conflict",
-            Self::NotLeader => "not_leader",
-            Self::Unavailable => "unavailable",
-            Self::Timeout => "timeout",
-            Self::Exhausted => "exhausted",
-            Self::Expired => "expired",
-            Self::Incompatible => "incompatible",
-            Self::Corrupt => "corrupt",
-            Self::Internal => "internal",
-            Self::Unauthenticated => "unauthenticated",
-            Self::PermissionDenied => "permission_denied",
-        }
-    }
-}
-
-impl fmt::Display for ErrorKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
+        self.into()
     }
 }
 

@@ -3,7 +3,8 @@
 //! Owns their stable names on the wire. Must not contain human-readable messages.
 
 /// A machine-readable reason why a request was rejected.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum ErrorReason {
     /// The write's sequence number is not the producer's next one, `expected`. Kind Conflict.
     OutOfSequence {
@@ -36,19 +37,7 @@ pub enum ErrorReason {
 impl ErrorReason {
     /// The stable name on the wire.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::OutOfSequence { .. } => "out_of_sequence",
-            Self::Fenced => "fenced",
-            Self::QueueFull => "queue_full",
-            Self::DiskFull => "disk_full",
-            Self::TooLarge => "too_large",
-            Self::PeopleMissing => "people_missing",
-            Self::CredentialsMissing => "credentials_missing",
-            Self::CredentialsInvalid => "credentials_invalid",
-            Self::TokenExpired => "token_expired",
-            Self::TokenRevoked => "token_revoked",
-            Self::LoginThrottled => "login_throttled",
-        }
+        self.into()
     }
 
     /// The expected sequence number of `OutOfSequence`; 0 for any other reason.

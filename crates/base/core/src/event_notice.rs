@@ -46,6 +46,8 @@ pub struct TableProblem {
 /// How some rows of a business event's source are inconsistent with their orders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum OrderProblemKind {
     /// Lines whose order has not arrived. They do not count.
     WaitingLines,
@@ -157,14 +159,7 @@ impl ExcludedLines {
 impl OrderProblemKind {
     /// The name in responses.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::WaitingLines => "waiting_lines",
-            Self::RefundWithoutOrder => "refund_without_order",
-            Self::RefundOfUncountedOrder => "refund_of_uncounted_order",
-            Self::MixedRefundSigns => "mixed_refund_signs",
-            Self::SharedOrders => "shared_orders",
-            Self::RepeatedRefunds => "repeated_refunds",
-        }
+        self.into()
     }
 }
 

@@ -55,6 +55,8 @@ impl DeliveryPurpose {
 /// The kind of contact that a consent covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Medium {
     /// All marketing. A channel with this medium can lead to any kind of contact.
     All,
@@ -83,14 +85,7 @@ impl Medium {
 
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::All => "all",
-            Self::Email => "email",
-            Self::Sms => "sms",
-            Self::Call => "call",
-            Self::Wechat => "wechat",
-            Self::Push => "push",
-        }
+        self.into()
     }
 
     /// Whether a consent for this medium applies to a channel whose medium is `channel`.

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 const TEXT_BYTES_MAX: usize = 2048;
 
 /// The kind of an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Category {
     /// Data, definitions, accounts or the cluster were changed.
     Change,
@@ -38,14 +39,7 @@ impl Category {
 
     /// The stable name in records and in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Change => "change",
-            Self::View => "view",
-            Self::Reveal => "reveal",
-            Self::Export => "export",
-            Self::Login => "login",
-            Self::Denied => "denied",
-        }
+        self.into()
     }
 
     /// The category with this name.

@@ -8,7 +8,8 @@ use tagma_core::{
 use crate::inventory::Reference;
 
 /// What an object is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Kind {
     /// The rows and identity changes of a log entry.
     Journal(LogIndex),
@@ -35,18 +36,7 @@ pub enum Kind {
 impl Kind {
     /// Its name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Journal(_) => "journal",
-            Self::ShardManifest(_) => "shard_manifest",
-            Self::Run(_) => "run",
-            Self::Identity => "identity",
-            Self::Tags => "tags",
-            Self::List => "list",
-            Self::Marker => "marker",
-            Self::Archive => "archive",
-            Self::Record => "record",
-            Self::ErasureLog => "erasure_log",
-        }
+        self.into()
     }
 }
 

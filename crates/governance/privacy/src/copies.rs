@@ -27,6 +27,8 @@ const RECORD_KINDS: [&str; 7] = [
 /// The kind of a [`RemainingCopy`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum CopyKind {
     /// A channel that received data of the people.
     Channel,
@@ -63,23 +65,7 @@ pub enum CopyKind {
 impl CopyKind {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Channel => "channel",
-            Self::SyncedSet => "synced_set",
-            Self::Definition => "definition",
-            Self::Source => "source",
-            Self::Connector => "connector",
-            Self::RemovedCoordinator => "removed_coordinator",
-            Self::Backups => "backups",
-            Self::Exports => "exports",
-            Self::ScheduledExport => "scheduled_export",
-            Self::Snapshot => "snapshot",
-            Self::AuditLog => "audit_log",
-            Self::Mention => "mention",
-            Self::UnsearchedTable => "unsearched_table",
-            Self::BucketVersions => "bucket_versions",
-            Self::Names => "names",
-        }
+        self.into()
     }
 }
 

@@ -25,8 +25,9 @@ const PURGE_KEY: &str = "privacy/purge";
 const REQUESTED_KEY: &str = "privacy/purge-request";
 
 /// A step of the purge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Step {
     /// Hides the dead letters that arrived during an erasure.
     Ingestion,
@@ -67,18 +68,7 @@ impl Step {
 
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Ingestion => "ingestion",
-            Self::History => "history",
-            Self::Lists => "lists",
-            Self::Deliveries => "deliveries",
-            Self::Shards => "shards",
-            Self::Tags => "tags",
-            Self::Identity => "identity",
-            Self::Garbage => "garbage",
-            Self::Log => "log",
-            Self::Receipts => "receipts",
-        }
+        self.into()
     }
 
     fn next(self) -> Option<Self> {

@@ -26,7 +26,8 @@ pub struct Target {
 }
 
 /// What happens to one entry of a [`Target`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Outcome {
     /// In a preview: it refers to a person.
     Found,
@@ -45,14 +46,7 @@ pub enum Outcome {
 impl Outcome {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Found => "found",
-            Self::Erased => "erased",
-            Self::Blocked => "blocked",
-            Self::AlreadyErased => "already_erased",
-            Self::Unknown => "unknown",
-            Self::Invalid => "invalid",
-        }
+        self.into()
     }
 }
 

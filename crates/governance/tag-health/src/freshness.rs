@@ -17,7 +17,8 @@ use crate::{
 };
 
 /// Why a tag's values are not current.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum StaleCause {
     /// It has never run, or it or a segment, list or event that it reads has changed.
     Definition,
@@ -34,13 +35,7 @@ pub enum StaleCause {
 impl StaleCause {
     /// Its name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Definition => "definition",
-            Self::Data => "data",
-            Self::Input => "input",
-            Self::Date => "date",
-            Self::Run => "run",
-        }
+        self.into()
     }
 }
 

@@ -37,7 +37,8 @@ impl Source {
 }
 
 /// A type of identifiers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum IdType {
     CrmId,
     Unionid,
@@ -58,14 +59,7 @@ impl IdType {
     ];
 
     pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::CrmId => "crm_id",
-            Self::Unionid => "unionid",
-            Self::Openid => "openid",
-            Self::ExternalUserid => "external_userid",
-            Self::Phone => "phone",
-            Self::Device => "device",
-        }
+        self.into()
     }
 
     /// Whether a person is given one such value by whoever hands them out. Phones and devices are

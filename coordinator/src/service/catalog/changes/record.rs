@@ -26,8 +26,11 @@ const REQUEST_BYTES_MAX: usize = 2 << 20;
 /// The maximum number of [`ChangeEvent`]s that a request keeps: its first one and the newest.
 const EVENTS_MAX: usize = 50;
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum ChangeState {
     #[default]
     Draft,
@@ -39,13 +42,7 @@ pub(crate) enum ChangeState {
 
 impl ChangeState {
     pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Draft => "draft",
-            Self::InReview => "in_review",
-            Self::Published => "published",
-            Self::Rejected => "rejected",
-            Self::Withdrawn => "withdrawn",
-        }
+        self.into()
     }
 
     pub(super) fn is_open(self) -> bool {
@@ -53,8 +50,9 @@ impl ChangeState {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum ChangeAction {
     Draft,
     Submit,
@@ -77,15 +75,7 @@ impl ChangeAction {
     ];
 
     pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Draft => "draft",
-            Self::Submit => "submit",
-            Self::Approve => "approve",
-            Self::Publish => "publish",
-            Self::Reject => "reject",
-            Self::Withdraw => "withdraw",
-            Self::Replan => "replan",
-        }
+        self.into()
     }
 }
 

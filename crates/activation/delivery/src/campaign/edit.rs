@@ -33,7 +33,8 @@ const VERSIONS_BYTES_MAX: usize = 384 << 10;
 const STEP_NUMBERS_MAX: usize = 1_000;
 
 /// The kind of change that saving a document makes.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum EditEffect {
     /// The document is saved already.
     #[default]
@@ -49,12 +50,7 @@ pub enum EditEffect {
 impl EditEffect {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::None => "none",
-            Self::Draft => "draft",
-            Self::Content => "content",
-            Self::NewVersion => "new_version",
-        }
+        self.into()
     }
 }
 

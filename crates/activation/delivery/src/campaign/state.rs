@@ -34,8 +34,9 @@ pub(crate) const CONVERSIONS_PREFIX: &str = "conversions/";
 pub(crate) const REPORT_GOAL_PREFIX: &str = "report-goal/";
 
 /// Whether a campaign advances.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum CampaignState {
     /// Not started yet.
     Draft,
@@ -50,12 +51,7 @@ pub enum CampaignState {
 impl CampaignState {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Draft => "draft",
-            Self::Running => "running",
-            Self::Paused => "paused",
-            Self::Ended => "ended",
-        }
+        self.into()
     }
 }
 

@@ -50,8 +50,11 @@ impl Choice {
 }
 
 /// Where a statement comes from.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Source {
     /// A column that is bound as consent.
     #[default]
@@ -77,17 +80,7 @@ pub enum Source {
 impl Source {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Column => "column",
-            Self::Link => "link",
-            Self::Reply => "reply",
-            Self::UnclearReply => "unclear_reply",
-            Self::Complaint => "complaint",
-            Self::Staff => "staff",
-            Self::Api => "api",
-            Self::Import => "import",
-            Self::Unknown => "unknown",
-        }
+        self.into()
     }
 
     /// The source that a request for `count` addresses and people names. Without one, several

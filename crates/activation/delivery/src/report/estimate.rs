@@ -70,7 +70,8 @@ impl Estimate {
 }
 
 /// What is measured for each person.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Metric {
     /// The sum of the goal's value.
     Revenue,
@@ -83,11 +84,7 @@ pub enum Metric {
 impl Metric {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Revenue => "revenue",
-            Self::Conversion => "conversion",
-            Self::Clicks => "clicks",
-        }
+        self.into()
     }
 
     fn of(self, unit: &Unit) -> f64 {

@@ -165,7 +165,8 @@ pub struct ComparisonArm {
 }
 
 /// What a [`Comparison`] shows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Verdict {
     /// One arm beats every other.
     Winner {
@@ -187,13 +188,7 @@ pub enum Verdict {
 impl Verdict {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Winner { .. } => "winner",
-            Self::Undecided => "undecided",
-            Self::NoDifference => "no_difference",
-            Self::NoMetric => "no_metric",
-            Self::UnequalSkips => "unequal_skips",
-        }
+        self.into()
     }
 }
 

@@ -8,7 +8,8 @@ use super::{Task, TaskViewer};
 use crate::{Engine, Result, consent::Contact};
 
 /// Whether a viewer may reveal the number of a task's person, or the first reason why not.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum PhoneState {
     /// The task is no longer open.
     Completed,
@@ -25,13 +26,7 @@ pub enum PhoneState {
 impl PhoneState {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Completed => "completed",
-            Self::NotStored => "not_stored",
-            Self::OptedOut => "opted_out",
-            Self::NotAssignee => "not_assignee",
-            Self::Available => "available",
-        }
+        self.into()
     }
 }
 

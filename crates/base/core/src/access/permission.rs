@@ -1,12 +1,12 @@
 //! The actions that a caller can be permitted to perform.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr, strum::Display)]
+#[strum(serialize_all = "snake_case")]
 pub enum Permission {
     /// List definitions, tables, loads and tag runs.
     Browse,
@@ -101,36 +101,7 @@ impl Permission {
 
     /// The stable name in the API and on the command line.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Browse => "browse",
-            Self::Count => "count",
-            Self::Lookup => "lookup",
-            Self::ListMembers => "list_members",
-            Self::Export => "export",
-            Self::Reveal => "reveal",
-            Self::Sql => "sql",
-            Self::DefineSegments => "define_segments",
-            Self::DefineTags => "define_tags",
-            Self::Define => "define",
-            Self::Load => "load",
-            Self::EditIdentity => "edit_identity",
-            Self::Operate => "operate",
-            Self::Backup => "backup",
-            Self::ManageAccess => "manage_access",
-            Self::Audit => "audit",
-            Self::Deliver => "deliver",
-            Self::ManageChannels => "manage_channels",
-            Self::Tasks => "tasks",
-            Self::ManagePolicy => "manage_policy",
-            Self::Approve => "approve",
-            Self::SetTags => "set_tags",
-            Self::Collect => "collect",
-            Self::ManageConnectors => "manage_connectors",
-            Self::Privacy => "privacy",
-            Self::Upload => "upload",
-            Self::SendService => "send_service",
-            Self::Decide => "decide",
-        }
+        self.into()
     }
 
     /// The permission with this name.
@@ -180,11 +151,5 @@ impl Permission {
             Self::Privacy => &[Self::Lookup, Self::EditIdentity, Self::Load, Self::Export],
             _ => &[],
         }
-    }
-}
-
-impl fmt::Display for Permission {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }

@@ -1,7 +1,5 @@
 //! The built-in roles, with their permissions and clearances.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use super::Permission;
@@ -10,6 +8,8 @@ use crate::schema::Sensitivity;
 /// A named set of permissions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr, strum::Display)]
+#[strum(serialize_all = "snake_case")]
 pub enum Role {
     /// Has every permission.
     Admin,
@@ -44,16 +44,7 @@ impl Role {
 
     /// The stable name in the API and on the command line.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Admin => "admin",
-            Self::Engineer => "engineer",
-            Self::Marketer => "marketer",
-            Self::Staff => "staff",
-            Self::Service => "service",
-            Self::Auditor => "auditor",
-            Self::Collector => "collector",
-            Self::Decider => "decider",
-        }
+        self.into()
     }
 
     /// The role with this name.
@@ -128,11 +119,5 @@ impl Role {
             | Self::Collector
             | Self::Decider => Sensitivity::Internal,
         }
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }

@@ -46,8 +46,11 @@ pub struct BusinessEvent {
 }
 
 /// What a business event stands for.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum EventKind {
     /// Money that is received. Its occurrences are orders.
     Purchase,
@@ -77,13 +80,7 @@ impl EventKind {
 
     /// The name in documents.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Purchase => "purchase",
-            Self::Consumption => "consumption",
-            Self::Visit => "visit",
-            Self::Booking => "booking",
-            Self::Other => "other",
-        }
+        self.into()
     }
 }
 
@@ -203,6 +200,8 @@ impl Statuses {
 /// The meaning of a status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum StatusClass {
     /// The line counts.
     Counted,
@@ -225,12 +224,7 @@ impl StatusClass {
 
     /// The name in documents.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Counted => "counted",
-            Self::Pending => "pending",
-            Self::Cancelled => "cancelled",
-            Self::Refunded => "refunded",
-        }
+        self.into()
     }
 
     /// The class of that name.

@@ -27,6 +27,8 @@ pub struct SqlReads {
 /// A kind of definition that reads others or is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum DefinitionKind {
     /// A table.
     Table,
@@ -63,15 +65,7 @@ impl DefinitionKind {
 
     /// The key that its documents begin with.
     pub fn document(self) -> &'static str {
-        match self {
-            Self::Table => "table",
-            Self::Tag => "tag",
-            Self::Segment => "segment",
-            Self::Template => "template",
-            Self::View => "view",
-            Self::BusinessEvent => "business_event",
-            Self::Metric => "metric",
-        }
+        self.into()
     }
 }
 

@@ -5,7 +5,8 @@ use std::fmt;
 use crate::{Message, schema::Name};
 
 /// A rule of `docs/reference/source-quality.md`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum DriftRule {
     /// Fewer than half or more than twice as many rows.
     Rows,
@@ -28,16 +29,7 @@ pub enum DriftRule {
 impl DriftRule {
     /// The rule's stable name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Rows => "rows",
-            Self::Rejected => "rejected",
-            Self::Appeared => "appeared",
-            Self::Vanished => "vanished",
-            Self::Nulls => "nulls",
-            Self::Distinct => "distinct",
-            Self::Range => "range",
-            Self::Coverage => "coverage",
-        }
+        self.into()
     }
 }
 

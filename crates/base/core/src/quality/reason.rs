@@ -1,13 +1,13 @@
 //! The fixed set of reasons for rejecting a row. Unlike the messages of dead letters, these never
 //! quote values.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 /// Why a row was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
+#[derive(strum::IntoStaticStr, strum::Display)]
+#[strum(serialize_all = "snake_case")]
 pub enum Reason {
     /// Its fields do not match the file's header row, or it has keys that are not columns.
     Fields,
@@ -51,19 +51,7 @@ impl Reason {
 
     /// The stable name, which is stored, sent and shown.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Fields => "fields",
-            Self::Value => "value",
-            Self::Encoding => "encoding",
-            Self::TooLong => "too_long",
-            Self::OpenQuote => "open_quote",
-            Self::NotAnObject => "not_an_object",
-            Self::NoIdentifier => "no_identifier",
-            Self::UnusableIdentifier => "unusable_identifier",
-            Self::Quarantined => "quarantined",
-            Self::NoKey => "no_key",
-            Self::Other => "other",
-        }
+        self.into()
     }
 
     /// The reason with this name; [`Reason::Other`] if it is unknown.
@@ -71,12 +59,6 @@ impl Reason {
         let mut all = Self::ALL.into_iter();
         all.find(|reason| reason.name() == text)
             .unwrap_or(Self::Other)
-    }
-}
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

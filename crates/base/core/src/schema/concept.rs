@@ -7,6 +7,8 @@ use super::TagKind;
 /// The meaning of a tag. The first three describe what a customer has prepaid and not yet used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Concept {
     /// The remaining stored value, such as the balance of a prepaid card.
     Balance,
@@ -53,20 +55,7 @@ impl Concept {
 
     /// The name in documents.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Balance => "balance",
-            Self::RemainingSessions => "remaining_sessions",
-            Self::SessionsExpiry => "sessions_expiry",
-            Self::Layer => "layer",
-            Self::LastVisit => "last_visit",
-            Self::Consultant => "consultant",
-            Self::NextOffer => "next_offer",
-            Self::Birthday => "birthday",
-            Self::Gender => "gender",
-            Self::MemberLevel => "member_level",
-            Self::JoinedOn => "joined_on",
-            Self::HomeStore => "home_store",
-        }
+        self.into()
     }
 
     /// Whether a tag of this kind can have this concept.

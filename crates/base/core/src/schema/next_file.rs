@@ -13,8 +13,9 @@ pub const ROW_KEY_COLUMN: &str = "_row_key";
 const SIMILARITY_MIN: f64 = 0.8;
 
 /// The contents of a table's later files. It affects loads of files, and no stored row.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum NextFile {
     /// A file has all rows of the table. Stored rows that it lacks are deleted.
     Complete,
@@ -30,11 +31,7 @@ pub enum NextFile {
 impl NextFile {
     /// The value of `next_file` in a document.
     pub fn name(&self) -> &'static str {
-        match self {
-            Self::Complete => "complete",
-            Self::Range { .. } => "range",
-            Self::Changes => "changes",
-        }
+        self.into()
     }
 
     /// The inverse of [`Self::name`]. Only a range has a `scope`.

@@ -34,8 +34,9 @@ pub fn cleared_names(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The kind of a table, which decides how its rows replace or add to each other.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum TableKind {
     /// Append only: every row counts.
     Events,
@@ -54,12 +55,7 @@ impl TableKind {
 
     /// As it is written: `events`, `attributes`, `keyed`, `reference`.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Events => "events",
-            Self::Attributes => "attributes",
-            Self::Keyed => "keyed",
-            Self::Reference => "reference",
-        }
+        self.into()
     }
 
     /// The kind of that name.

@@ -81,8 +81,9 @@ impl fmt::Display for TagKind {
 }
 
 /// A tag's level of abstraction, from raw data to business meaning.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum TagLevel {
     /// Straight from a source.
     Base,
@@ -97,6 +98,8 @@ pub enum TagLevel {
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Sensitivity {
     /// Not confidential.
     Public,
@@ -125,12 +128,7 @@ impl Sensitivity {
 
     /// Its name in documents.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Public => "public",
-            Self::Internal => "internal",
-            Self::Sensitive => "sensitive",
-            Self::Restricted => "restricted",
-        }
+        self.into()
     }
 
     fn is_default(&self) -> bool {
@@ -141,11 +139,7 @@ impl Sensitivity {
 impl TagLevel {
     /// As it is written in a document.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Base => "base",
-            Self::Derived => "derived",
-            Self::Business => "business",
-        }
+        self.into()
     }
 }
 

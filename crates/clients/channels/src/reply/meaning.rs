@@ -24,8 +24,9 @@ const CHARS_MAX: usize = 2_000;
 const NEGATIVE: Roles = STOP | DENY | NEGATION;
 
 /// What a reply means for consent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum ReplyMeaning {
     /// The sender opts out.
     Refusal,
@@ -40,12 +41,7 @@ pub enum ReplyMeaning {
 impl ReplyMeaning {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Refusal => "refusal",
-            Self::OptIn => "opt_in",
-            Self::Unclear => "unclear",
-            Self::Other => "other",
-        }
+        self.into()
     }
 
     pub(super) fn of(text: &str, is_mainland: bool) -> Self {

@@ -10,7 +10,8 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 /// What a connector is doing.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum ConnectorState {
     /// Connecting or reading.
     #[default]
@@ -28,13 +29,7 @@ pub enum ConnectorState {
 impl ConnectorState {
     /// Its name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Running => "running",
-            Self::Waiting => "waiting",
-            Self::Retrying => "retrying",
-            Self::Failed => "failed",
-            Self::Paused => "paused",
-        }
+        self.into()
     }
 }
 

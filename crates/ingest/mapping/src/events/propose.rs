@@ -55,7 +55,8 @@ pub struct Proposal {
 }
 
 /// What a table contributes to a purchase.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum TableRole {
     /// A source, or its lines.
     Orders,
@@ -68,11 +69,7 @@ pub enum TableRole {
 impl TableRole {
     /// Its name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Orders => "orders",
-            Self::Refunds => "refunds",
-            Self::Products => "products",
-        }
+        self.into()
     }
 }
 

@@ -80,7 +80,8 @@ pub struct MissingInput {
 }
 
 /// The kinds of [`MissingInput`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum MissingKind {
     /// The cluster has no such event or tag.
     Concept,
@@ -95,11 +96,6 @@ pub enum MissingKind {
 impl MissingKind {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Concept => "concept",
-            Self::Property => "property",
-            Self::Type => "type",
-            Self::Permission => "permission",
-        }
+        self.into()
     }
 }

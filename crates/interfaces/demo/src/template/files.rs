@@ -16,7 +16,8 @@ use crate::{
 };
 
 /// A starting point for one industry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum ProjectTemplate {
     /// The demo's chain of clinics.
     Clinic,
@@ -44,12 +45,7 @@ impl ProjectTemplate {
 
     /// Its name in commands and requests.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Clinic => "clinic",
-            Self::Beauty => "beauty",
-            Self::Retail => "retail",
-            Self::Health => "health",
-        }
+        self.into()
     }
 
     /// The identifier types, tables, purchase, tags, segments and profile templates.

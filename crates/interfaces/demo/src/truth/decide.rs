@@ -22,7 +22,8 @@ use std::{
 use super::{Evidence, Seen, union_find::UnionFind};
 
 /// Why a person is not decidable.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum Why {
     Unlinked,
     Contradicted,
@@ -31,11 +32,7 @@ pub(crate) enum Why {
 
 impl Why {
     pub(crate) fn label(self) -> &'static str {
-        match self {
-            Self::Unlinked => "unlinked",
-            Self::Contradicted => "contradicted",
-            Self::Shared => "shared",
-        }
+        self.into()
     }
 }
 

@@ -27,8 +27,9 @@ const MAX_AGE: i64 = 90 * MICROS_PER_DAY;
 const PENDING_MAX_AGE: i64 = 365 * MICROS_PER_DAY;
 
 /// What has become of a reply that needs a decision, or has got one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum ReplyDecision {
     /// It pauses marketing to its sender.
     Pending,
@@ -43,12 +44,7 @@ pub enum ReplyDecision {
 impl ReplyDecision {
     /// The name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Pending => "pending",
-            Self::Refusal => "refusal",
-            Self::NoRefusal => "no_refusal",
-            Self::Superseded => "superseded",
-        }
+        self.into()
     }
 }
 

@@ -18,7 +18,8 @@ use crate::{
 const DISTINCT_MAX: usize = 4_096;
 
 /// Why a tag is not in a model.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Omission {
     /// The source audience reads it, directly or indirectly.
     DefinesSource,
@@ -33,12 +34,7 @@ pub enum Omission {
 impl Omission {
     /// The stable name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::DefinesSource => "defines_source",
-            Self::DerivedFromSource => "derived_from_source",
-            Self::TooManyValues => "too_many_values",
-            Self::NoValues => "no_values",
-        }
+        self.into()
     }
 }
 

@@ -50,8 +50,9 @@ pub struct RowSelection {
 }
 
 /// How a person's rows become a value.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Computation {
     /// A number, or its bin.
     Aggregate(AggregateForm),
@@ -89,8 +90,9 @@ pub struct AggregateForm {
 }
 
 /// A function over a person's rows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum AggregateFunction {
     /// The number of rows, or of orders if rows are grouped into orders.
     Count,
@@ -177,14 +179,7 @@ pub enum Threshold {
 impl Computation {
     /// Its key in a document.
     pub fn key(&self) -> &'static str {
-        match self {
-            Self::Aggregate(_) => "aggregate",
-            Self::First(_) => "first",
-            Self::Last(_) => "last",
-            Self::Preference(_) => "preference",
-            Self::Rfm(_) => "rfm",
-            Self::Recommend(_) => "recommend",
-        }
+        self.into()
     }
 }
 
@@ -202,15 +197,7 @@ impl AggregateFunction {
 
     /// As it is written in a document.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Count => "count",
-            Self::CountDays => "count_days",
-            Self::CountDistinct => "count_distinct",
-            Self::Sum => "sum",
-            Self::Avg => "avg",
-            Self::Min => "min",
-            Self::Max => "max",
-        }
+        self.into()
     }
 
     /// Whether it counts, so that its result is an integer.

@@ -57,8 +57,9 @@ pub enum ModelMethod {
 }
 
 /// The value of a `lifetime_value` tag.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum LifetimeValue {
     /// The expected sum of the amounts.
     Spend,
@@ -101,11 +102,7 @@ impl LifetimeValue {
 
     /// The name in documents.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Spend => "spend",
-            Self::Purchases => "purchases",
-            Self::Active => "active",
-        }
+        self.into()
     }
 }
 

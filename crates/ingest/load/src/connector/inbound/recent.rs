@@ -16,7 +16,8 @@ const BODY_BYTES_MAX: usize = 128 << 10;
 const AGE_MAX_MICROS: i64 = 3_600 * MICROS_PER_SECOND;
 
 /// What became of a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum RequestOutcome {
     /// Its rows are committed, some possibly as dead letters.
     Stored,
@@ -31,12 +32,7 @@ pub enum RequestOutcome {
 impl RequestOutcome {
     /// Its name in the API.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Stored => "stored",
-            Self::Ignored => "ignored",
-            Self::Failed => "failed",
-            Self::Unverified => "unverified",
-        }
+        self.into()
     }
 }
 

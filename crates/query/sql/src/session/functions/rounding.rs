@@ -14,7 +14,8 @@ use tagma_core::number::{Decimal, power_of_ten};
 use super::numbers::{DIGITS, coerced, decimal, decimals, digits_and_scale, divide, unscaled};
 
 /// Which of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(super) enum Rounding {
     Abs,
     Floor,
@@ -28,13 +29,7 @@ impl Rounding {
         [Self::Abs, Self::Floor, Self::Ceil, Self::Round, Self::Trunc];
 
     fn name(self) -> &'static str {
-        match self {
-            Self::Abs => "abs",
-            Self::Floor => "floor",
-            Self::Ceil => "ceil",
-            Self::Round => "round",
-            Self::Trunc => "trunc",
-        }
+        self.into()
     }
 
     /// `value` in units of `unit`, a power of ten: the quotient.
