@@ -288,7 +288,8 @@ pub fn from_status(status: &Status) -> RemoteError {
         (code, _) => kind_of(code),
     };
     let told = ErrorKind::ALL
-        .into_iter()
+        .iter()
+        .copied()
         .find(|kind| kind.name() == detail.kind);
     RemoteError {
         kind: told.unwrap_or(bare),
@@ -306,7 +307,7 @@ mod tests {
 
     #[test]
     fn every_kind_survives_the_wire() {
-        for kind in ErrorKind::ALL {
+        for &kind in ErrorKind::ALL {
             let error = RemoteError {
                 leader_address: Some("http://127.0.0.1:1".to_owned()),
                 retry_after_ms: Some(50),

@@ -89,7 +89,7 @@ fn wrong_calls_and_rules_are_corrected() {
 
 #[test]
 fn every_kind_of_error_has_its_codes_on_the_page() {
-    for kind in ErrorKind::ALL {
+    for &kind in ErrorKind::ALL {
         let code = upper_snake(&format!("{:?}", code_of(kind)));
         let row = format!("| `{kind}` | `{code}` | {} | ", http_status_of(kind));
         assert!(PAGE.contains(&row), "docs/reference/api.md lacks {row}");

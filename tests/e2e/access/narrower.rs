@@ -64,7 +64,8 @@ impl Grant {
         };
         next.role = roles.choose(random).copied().unwrap_or(self.role);
         let denied = Permission::ALL
-            .into_iter()
+            .iter()
+            .copied()
             .filter(|_| random.random_bool(0.08));
         next.denied.extend(denied.map(Permission::name));
         next.level = next.level.saturating_sub(random.random_bool(0.5).into());

@@ -151,7 +151,7 @@ fn may_give(own: &Grant, grant: &Grant, permission: Permission) -> bool {
 }
 
 fn permissions(names: &[String]) -> Result<BTreeSet<Permission>> {
-    let permission = |name: &String| named("permission", name, &Permission::ALL, Permission::name);
+    let permission = |name: &String| named("permission", name, Permission::ALL, Permission::name);
     names.iter().map(permission).collect()
 }
 
@@ -268,7 +268,7 @@ mod tests {
             ..Grant::of(Role::Staff)
         };
         let admin_in_name = Grant {
-            deny: Permission::ALL.into(),
+            deny: Permission::ALL.iter().copied().collect(),
             clearance: Some(Sensitivity::Public),
             ..Grant::of(Role::Admin)
         };

@@ -26,6 +26,7 @@ const FULL_DISK_RETRY_MS: u64 = 1_000;
     Deserialize,
     strum::IntoStaticStr,
     strum::Display,
+    strum::VariantArray,
 )]
 #[strum(serialize_all = "snake_case")]
 pub enum ErrorKind {
@@ -61,22 +62,7 @@ pub enum ErrorKind {
 
 impl ErrorKind {
     /// All kinds, in declaration order.
-    pub const ALL: [Self; 14] = [
-        Self::Invalid,
-        Self::NotFound,
-        Self::AlreadyExists,
-        Self::Conflict,
-        Self::NotLeader,
-        Self::Unavailable,
-        Self::Timeout,
-        Self::Exhausted,
-        Self::Expired,
-        Self::Incompatible,
-        Self::Corrupt,
-        Self::Internal,
-        Self::Unauthenticated,
-        Self::PermissionDenied,
-    ];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The stable name used in JSON, metrics and gRPC error details.
     pub fn name(self) -> &'static str {

@@ -25,8 +25,9 @@ const PURGE_KEY: &str = "privacy/purge";
 const REQUESTED_KEY: &str = "privacy/purge-request";
 
 /// A step of the purge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::IntoStaticStr, strum::VariantArray)]
 #[strum(serialize_all = "snake_case")]
 pub enum Step {
     /// Hides the dead letters that arrived during an erasure.
@@ -53,18 +54,7 @@ pub enum Step {
 
 impl Step {
     /// All steps, in order.
-    pub const ALL: [Self; 10] = [
-        Self::Ingestion,
-        Self::History,
-        Self::Lists,
-        Self::Deliveries,
-        Self::Shards,
-        Self::Tags,
-        Self::Identity,
-        Self::Garbage,
-        Self::Log,
-        Self::Receipts,
-    ];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The name in the API.
     pub fn name(self) -> &'static str {
@@ -72,7 +62,11 @@ impl Step {
     }
 
     fn next(self) -> Option<Self> {
-        Self::ALL.into_iter().skip_while(|one| *one != self).nth(1)
+        Self::ALL
+            .iter()
+            .copied()
+            .skip_while(|one| *one != self)
+            .nth(1)
     }
 }
 

@@ -53,7 +53,10 @@ impl Grant {
 
     /// The permissions in effect.
     pub fn permissions(&self) -> impl Iterator<Item = Permission> + '_ {
-        Permission::ALL.into_iter().filter(|one| self.allows(*one))
+        Permission::ALL
+            .iter()
+            .copied()
+            .filter(|one| self.allows(*one))
     }
 
     /// The highest visible sensitivity.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[derive(strum::IntoStaticStr, strum::Display)]
+#[derive(strum::IntoStaticStr, strum::Display, strum::VariantArray)]
 #[strum(serialize_all = "snake_case")]
 pub enum Permission {
     /// List definitions, tables, loads and tag runs.
@@ -68,36 +68,7 @@ pub enum Permission {
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 28] = [
-        Self::Browse,
-        Self::Count,
-        Self::Lookup,
-        Self::ListMembers,
-        Self::Export,
-        Self::Reveal,
-        Self::Sql,
-        Self::DefineSegments,
-        Self::DefineTags,
-        Self::Define,
-        Self::Load,
-        Self::EditIdentity,
-        Self::Operate,
-        Self::Backup,
-        Self::ManageAccess,
-        Self::Audit,
-        Self::Deliver,
-        Self::ManageChannels,
-        Self::Tasks,
-        Self::ManagePolicy,
-        Self::Approve,
-        Self::SetTags,
-        Self::Collect,
-        Self::ManageConnectors,
-        Self::Privacy,
-        Self::Upload,
-        Self::SendService,
-        Self::Decide,
-    ];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The stable name in the API and on the command line.
     pub fn name(self) -> &'static str {
@@ -106,7 +77,7 @@ impl Permission {
 
     /// The permission with this name.
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|known| known.name() == name)
+        Self::ALL.iter().copied().find(|known| known.name() == name)
     }
 
     /// Whether the permission can be limited to some people. A grant with a row scope has only such

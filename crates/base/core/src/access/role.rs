@@ -59,7 +59,7 @@ impl Role {
             Deliver, EditIdentity, Export, ListMembers, Load, Lookup, Reveal, SetTags, Sql, Tasks,
         };
         match self {
-            Self::Admin => &Permission::ALL,
+            Self::Admin => Permission::ALL,
             Self::Engineer => &[
                 Browse,
                 Count,

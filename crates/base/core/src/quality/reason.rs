@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// Why a row was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
-#[derive(strum::IntoStaticStr, strum::Display)]
+#[derive(strum::IntoStaticStr, strum::Display, strum::VariantArray)]
 #[strum(serialize_all = "snake_case")]
 pub enum Reason {
     /// Its fields do not match the file's header row, or it has keys that are not columns.
@@ -35,19 +35,7 @@ pub enum Reason {
 
 impl Reason {
     /// Every reason.
-    pub const ALL: [Self; 11] = [
-        Self::Fields,
-        Self::Value,
-        Self::Encoding,
-        Self::TooLong,
-        Self::OpenQuote,
-        Self::NotAnObject,
-        Self::NoIdentifier,
-        Self::UnusableIdentifier,
-        Self::Quarantined,
-        Self::NoKey,
-        Self::Other,
-    ];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The stable name, which is stored, sent and shown.
     pub fn name(self) -> &'static str {
@@ -56,7 +44,7 @@ impl Reason {
 
     /// The reason with this name; [`Reason::Other`] if it is unknown.
     pub fn named(text: &str) -> Self {
-        let mut all = Self::ALL.into_iter();
+        let mut all = Self::ALL.iter().copied();
         all.find(|reason| reason.name() == text)
             .unwrap_or(Self::Other)
     }

@@ -320,7 +320,7 @@ fn an_erasure_leaves_counts_and_the_ranges_of_dates_and_short_numbers() {
 
 #[test]
 fn unknown_words_are_other_reasons() {
-    for reason in Reason::ALL {
+    for &reason in Reason::ALL {
         assert_eq!(Reason::named(reason.name()), reason);
     }
     assert_eq!(Reason::named("from the future"), Reason::Other);

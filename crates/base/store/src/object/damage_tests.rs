@@ -41,7 +41,7 @@ fn random_object(kind: ObjectKind, rng: &mut StdRng) -> Bytes {
 fn every_flipped_bit_of_every_kind_is_detected() {
     let seed = test_seed();
     let mut rng = StdRng::seed_from_u64(seed);
-    for kind in ObjectKind::ALL {
+    for &kind in ObjectKind::ALL {
         let object = random_object(kind, &mut rng);
         assert!(sections(object.clone(), kind).is_ok());
         for _ in 0..400 {

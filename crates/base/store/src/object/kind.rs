@@ -5,7 +5,7 @@
 use std::fmt;
 
 /// Kind of a stored object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray)]
 #[repr(u16)]
 pub enum ObjectKind {
     /// One entry of the journal: a section per affected shard, and its identity layer, if any.
@@ -42,23 +42,7 @@ pub enum ObjectKind {
 
 impl ObjectKind {
     /// All kinds, by number.
-    pub const ALL: [Self; 15] = [
-        Self::Journal,
-        Self::Pack,
-        Self::TagManifest,
-        Self::ShardManifest,
-        Self::Run,
-        Self::IdentityMap,
-        Self::IdentityCheckpoint,
-        Self::CatalogSnapshot,
-        Self::List,
-        Self::TagRows,
-        Self::Cluster,
-        Self::Audit,
-        Self::Delivery,
-        Self::ErasureLog,
-        Self::Archive,
-    ];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The number in the header.
     pub const fn number(self) -> u16 {
@@ -67,7 +51,10 @@ impl ObjectKind {
 
     /// The kind with this number, if this build knows it.
     pub fn from_number(number: u16) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.number() == number)
+        Self::ALL
+            .iter()
+            .copied()
+            .find(|kind| kind.number() == number)
     }
 
     /// The stable name in messages and metrics.
@@ -106,7 +93,7 @@ mod tests {
     fn numbers_are_those_on_disk() {
         let numbers: Vec<u16> = ObjectKind::ALL.iter().map(|kind| kind.number()).collect();
         assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15]);
-        for kind in ObjectKind::ALL {
+        for &kind in ObjectKind::ALL {
             assert_eq!(ObjectKind::from_number(kind.number()), Some(kind));
         }
         assert_eq!(ObjectKind::from_number(0), None);

@@ -32,7 +32,7 @@ pub(super) struct GrantArgs {
 }
 
 fn permissions() -> PossibleValuesParser {
-    PossibleValuesParser::new(Permission::ALL.map(Permission::name))
+    PossibleValuesParser::new(Permission::ALL.iter().copied().map(Permission::name))
 }
 
 impl GrantArgs {

@@ -17,7 +17,7 @@ use super::operators::{Family, Planned, family};
 use super::whole_days::sought_day;
 
 /// What a dialect does with a value where it expects a certain type.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::VariantArray)]
 pub(crate) enum Conversion {
     SparkText,
     SparkNumber,
@@ -45,23 +45,7 @@ pub(crate) enum Conversion {
 }
 
 impl Conversion {
-    const ALL: [Self; 15] = [
-        Self::SparkText,
-        Self::SparkNumber,
-        Self::SparkDate,
-        Self::SparkTimestamp,
-        Self::SparkDouble,
-        Self::SparkOperands,
-        Self::InputOrder,
-        Self::MySqlText,
-        Self::MySqlNumber,
-        Self::MySqlInteger,
-        Self::MySqlTime,
-        Self::MySqlPlus,
-        Self::MySqlMinus,
-        Self::Day,
-        Self::SoughtDay,
-    ];
+    const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The operator that marks it.
     pub(crate) fn operator(self) -> BinaryOperator {
@@ -73,7 +57,7 @@ impl Conversion {
         let BinaryOperator::Custom(_) = op else {
             return None;
         };
-        Self::ALL.into_iter().find(|own| own.operator() == *op)
+        Self::ALL.iter().copied().find(|own| own.operator() == *op)
     }
 }
 
