@@ -54,7 +54,7 @@ pub(crate) use self::read::{
     default_dialect_changes, read_ad_hoc_query, read_allowed_forms, read_query, read_query_on,
     read_with_placeholders, text_warnings, translate_ad_hoc_query,
 };
-pub(crate) use self::spark::{mark_spark_operands, resolve_aliases};
+pub(crate) use self::spark::{is_spark, mark_spark_operands, resolve_aliases};
 pub(crate) use self::unique_names::{
     make_casts_visible, make_names_unique, quoted_names, sorts_by_position,
 };

@@ -15,7 +15,8 @@ use super::walk::{Node, Step, walk_expr, walk_query};
 use super::{size, tables};
 use crate::session::{Conversion, spark_operator};
 
-pub(super) fn is_spark(select: &Select) -> bool {
+/// The translation of a dialect leaves its name in place of the word SELECT.
+pub(crate) fn is_spark(select: &Select) -> bool {
     matches!(&select.select_token.0.token, Token::Word(word) if word.value == Spark.name())
 }
 

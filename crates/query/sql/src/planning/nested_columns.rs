@@ -8,14 +8,14 @@ use std::mem::replace;
 use std::sync::Arc;
 
 use datafusion::execution::SessionState;
-use sqlparser::ast::{AccessExpr, Expr, Query, Select, Subscript, TableFactor, Value};
+use sqlparser::ast::{AccessExpr, Expr, Query, Subscript, TableFactor, Value};
 use sqlparser::{dialect::GenericDialect, parser::Parser};
 use tagma_core::schema::TableSchema;
-use tagma_core::sql_text::{SqlDialect, quoted, string_literal};
+use tagma_core::sql_text::{quoted, string_literal};
 
 use crate::guard::syntax::{arguments, column_of, normalized, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
-use crate::guard::{Error, WithScopes};
+use crate::guard::{Error, WithScopes, is_spark};
 use crate::session::JsonUse;
 
 /// Rewrites a query that has a SELECT of Spark SQL.
@@ -62,11 +62,6 @@ pub(super) fn rewrite(state: &SessionState, query: &mut Query) -> Result<(), Err
         }
         Ok(())
     })
-}
-
-/// The translation of a dialect leaves its name in place of the word SELECT.
-fn is_spark(select: &Select) -> bool {
-    select.select_token.0.token.to_string() == SqlDialect::Spark.name()
 }
 
 /// The subquery that replaces `table`, if one of its `columns` has a nested type.
