@@ -21,6 +21,21 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
 
+/// Implements a unary RPC that no test calls. `async_trait` does not look inside macros, so this
+/// spells out the signature that it gives an `async fn`.
+macro_rules! not_scripted {
+    ($method:ident, $request:ty) => {
+        fn $method<'fake: 'call, 'call>(
+            &'fake self,
+            _: tonic::Request<$request>,
+        ) -> futures::future::BoxFuture<'call, $crate::server::UnaryReply<$request>> {
+            Box::pin(async { Err(tonic::Status::unimplemented("not scripted")) })
+        }
+    };
+}
+
+type UnaryReply<R> = Result<Response<<R as tagma_proto::rpc::UnaryRequest>::Response>, Status>;
+
 mod cluster;
 mod identity;
 mod insights;
@@ -289,26 +304,9 @@ impl ingest::ingest_service_server::IngestService for Fake {
         }))
     }
 
-    async fn undo_load(
-        &self,
-        _: Request<ingest::UndoLoadRequest>,
-    ) -> Result<Response<ingest::UndoLoadResponse>, Status> {
-        Err(Status::unimplemented("nothing is undone here"))
-    }
-
-    async fn replace_table(
-        &self,
-        _: Request<ingest::ReplaceTableRequest>,
-    ) -> Result<Response<ingest::ReplaceTableResponse>, Status> {
-        Err(Status::unimplemented("nothing is replaced here"))
-    }
-
-    async fn cover_loads(
-        &self,
-        _: Request<ingest::CoverLoadsRequest>,
-    ) -> Result<Response<ingest::CoverLoadsResponse>, Status> {
-        Err(Status::unimplemented("nothing is replaced here"))
-    }
+    not_scripted!(undo_load, ingest::UndoLoadRequest);
+    not_scripted!(replace_table, ingest::ReplaceTableRequest);
+    not_scripted!(cover_loads, ingest::CoverLoadsRequest);
 
     async fn list_loads(
         &self,
@@ -447,12 +445,7 @@ impl catalog::catalog_service_server::CatalogService for Fake {
         }))
     }
 
-    async fn describe_table(
-        &self,
-        _: Request<catalog::DescribeTableRequest>,
-    ) -> Result<Response<catalog::DescribeTableResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(describe_table, catalog::DescribeTableRequest);
 
     async fn list_tables(
         &self,

@@ -7,26 +7,9 @@ use crate::Fake;
 
 #[tonic::async_trait]
 impl identity::identity_service_server::IdentityService for Fake {
-    async fn find_people(
-        &self,
-        _: Request<identity::FindPeopleRequest>,
-    ) -> Result<Response<identity::FindPeopleResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
-
-    async fn list_quarantined(
-        &self,
-        _: Request<identity::ListQuarantinedRequest>,
-    ) -> Result<Response<identity::ListQuarantinedResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
-
-    async fn list_shared(
-        &self,
-        _: Request<identity::ListSharedRequest>,
-    ) -> Result<Response<identity::ListSharedResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(find_people, identity::FindPeopleRequest);
+    not_scripted!(list_quarantined, identity::ListQuarantinedRequest);
+    not_scripted!(list_shared, identity::ListSharedRequest);
 
     async fn resolve(
         &self,
@@ -145,12 +128,7 @@ impl identity::identity_service_server::IdentityService for Fake {
         Ok(Response::new(identity::ReleaseResponse { log_index: 15 }))
     }
 
-    async fn repair_separations(
-        &self,
-        _: Request<identity::RepairSeparationsRequest>,
-    ) -> Result<Response<identity::RepairSeparationsResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(repair_separations, identity::RepairSeparationsRequest);
 
     async fn reresolve(
         &self,

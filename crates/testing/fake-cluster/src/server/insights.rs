@@ -3,8 +3,8 @@
 use tagma_proto::pb::insight::v1::{
     Bin, Cohort, CompareRequest, CompareResponse, DistributionRequest, DistributionResponse,
     FunnelBar, FunnelRequest, FunnelResponse, Group, GroupCounts, Overlap, Ratio, RetentionRequest,
-    RetentionResponse, SuggestValuesRequest, SuggestValuesResponse, TagDistribution, TagInfo,
-    TgiRequest, TgiResponse, ValueTgi, group::Values, insight_service_server::InsightService,
+    RetentionResponse, SuggestValuesRequest, TagDistribution, TagInfo, TgiRequest, TgiResponse,
+    ValueTgi, group::Values, insight_service_server::InsightService,
 };
 use tonic::{Request, Response, Status};
 
@@ -53,12 +53,7 @@ fn distribution(city_people: &[u64], bin_people: &[u64]) -> TagDistribution {
 
 #[tonic::async_trait]
 impl InsightService for Fake {
-    async fn suggest_values(
-        &self,
-        _: Request<SuggestValuesRequest>,
-    ) -> Result<Response<SuggestValuesResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(suggest_values, SuggestValuesRequest);
 
     async fn distribution(
         &self,

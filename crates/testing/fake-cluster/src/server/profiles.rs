@@ -78,33 +78,10 @@ fn person() -> profile::ProfileResponse {
 
 #[tonic::async_trait]
 impl profile::profile_service_server::ProfileService for Fake {
-    async fn timeline(
-        &self,
-        _: Request<profile::TimelineRequest>,
-    ) -> Result<Response<profile::TimelineResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
-
-    async fn summarize_person(
-        &self,
-        _: Request<profile::SummarizePersonRequest>,
-    ) -> Result<Response<profile::SummarizePersonResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
-
-    async fn search_people(
-        &self,
-        _: Request<profile::SearchPeopleRequest>,
-    ) -> Result<Response<profile::SearchPeopleResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
-
-    async fn get_names(
-        &self,
-        _: Request<profile::GetNamesRequest>,
-    ) -> Result<Response<profile::GetNamesResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(timeline, profile::TimelineRequest);
+    not_scripted!(summarize_person, profile::SummarizePersonRequest);
+    not_scripted!(search_people, profile::SearchPeopleRequest);
+    not_scripted!(get_names, profile::GetNamesRequest);
 
     async fn profile(
         &self,
@@ -118,12 +95,7 @@ impl profile::profile_service_server::ProfileService for Fake {
         }))
     }
 
-    async fn lookup(
-        &self,
-        _: Request<profile::LookupRequest>,
-    ) -> Result<Response<profile::LookupResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(lookup, profile::LookupRequest);
 
     async fn list_templates(
         &self,

@@ -235,12 +235,7 @@ type Members = Pin<Box<dyn Stream<Item = Result<segment::MembersResponse, Status
 
 #[tonic::async_trait]
 impl segment::segment_service_server::SegmentService for Fake {
-    async fn count_many(
-        &self,
-        _: Request<segment::CountManyRequest>,
-    ) -> Result<Response<segment::CountManyResponse>, Status> {
-        Err(Status::unimplemented("not scripted"))
-    }
+    not_scripted!(count_many, segment::CountManyRequest);
 
     async fn count(
         &self,
@@ -305,19 +300,8 @@ impl segment::segment_service_server::SegmentService for Fake {
         Ok(Response::new(items))
     }
 
-    async fn parse(
-        &self,
-        _: Request<segment::ParseRequest>,
-    ) -> Result<Response<segment::ParseResponse>, Status> {
-        Err(Status::unimplemented("no command parses"))
-    }
-
-    async fn print(
-        &self,
-        _: Request<segment::PrintRequest>,
-    ) -> Result<Response<segment::PrintResponse>, Status> {
-        Err(Status::unimplemented("no command prints"))
-    }
+    not_scripted!(parse, segment::ParseRequest);
+    not_scripted!(print, segment::PrintRequest);
 
     async fn contains(
         &self,
