@@ -75,7 +75,8 @@ async function startLayers({ page, button, link, check }: User, expected: Figure
   await check("template");
   await button(templates("install")).click();
   const layers = page.getByRole("list", { name: templates("layers") }).getByRole("listitem");
-  await expect.poll(() => numbersIn(layers.locator("[data-count]"))).toEqual(expected.layers);
+  const sizes = [...expected.layers, expected.neverPaid];
+  await expect.poll(() => numbersIn(layers.locator("[data-count]"))).toEqual(sizes);
   await check("layers");
   for (const [index, name] of LAYERS.entries()) {
     const start = { name: campaigns("action.start"), exact: true };

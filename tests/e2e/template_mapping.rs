@@ -41,18 +41,20 @@ fn layer_sizes(server: &Server) -> Result<Vec<u64>> {
     LAYERS.into_iter().map(size).collect()
 }
 
-/// Ten members. Each tops up twice 700 days ago, except K0, who is new. K1 and K2 spend most, K3 to
-/// K5 bought lately, K6 `lapsed` days ago, and the others never again.
+/// K1 to K9 top up twice 700 days ago, with a gift and shipping. K0 is new, and K10 never paid. K1
+/// and K2 spend most, K3 to K5 bought lately, K6 `lapsed` days ago, and the others never again.
 fn members_and_receipts(lapsed: u64) -> Result<Server> {
     let server = Server::start_with(&["--shards", "1", "--timezone", "UTC"])?;
-    let members = (0..10).map(|n| format!("K{n},客{n},{}\n", if n == 9 { 5000 } else { 0 }));
+    let members = (0..11).map(|n| format!("K{n},客{n},{}\n", if n == 9 { 5000 } else { 0 }));
     let members = format!("客户编号,姓名,卡里还有\n{}", String::from_iter(members));
     let flags = ["--kind=attributes", "--id=客户编号", "--create"];
     load(&server, "会员档案", &members, &flags)?;
     let mut rows = "收费单号,收费时间,客户编号,项目名称,实收金额,状态\n".to_owned();
     for n in 1..10 {
         for order in ["A", "B"] {
-            rows += &format!("{order}{n},{},K{n},储值卡充值,500,已完成\n", day(700));
+            for line in ["储值卡充值,500", "面膜,0", "运费,10"] {
+                rows += &format!("{order}{n},{},K{n},{line},已完成\n", day(700));
+            }
         }
     }
     let recent = [100, 9000, 9000, 200, 300, 400, 50];
@@ -82,7 +84,8 @@ fn members_and_receipts_give_each_template_layers_audiences_and_a_dashboard() ->
         assert_eq!(layer_sizes(&server)?, [1, 2, 3, 1, 3], "{template}");
         assert_eq!(client.count("favorite_product IS NOT NULL")?, 7);
         assert_eq!(client.count("favorite_product = '水光针'")?, 7);
-        assert_eq!(client.count("next_offer = '水光针'")?, 10);
+        assert_eq!(client.count("next_offer = '水光针'")?, 11);
+        assert_eq!(client.count("segment('layer_never_paid')")?, 1);
         assert_eq!(names(&answer, "template", "new"), ["member_overview"]);
         let dashboards = client.ask(&["get", "dashboard"])?;
         assert_eq!(dashboards["dashboards"][0]["name"], "business_dashboard");

@@ -2,6 +2,8 @@
 import { DAY_MS, type Member, type Records } from "./chainRecords";
 
 export const LAYERS = ["新客", "高潜", "活跃", "流失预警", "沉睡"] as const;
+/** The layer of all other members. It has no campaign. */
+const NEVER_PAID = "未消费";
 
 const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
 const distinct = (values: string[]) => new Set(values).size;
@@ -16,7 +18,7 @@ const visitsOf = ({ treatments }: Records) => treatments.filter(({ 状态 }) => 
 /** Today's age is 0, so "within 30 days" means an age below 30. */
 const ageOf = (time: Date, today: Date) => +today / DAY_MS - Math.floor(+time / DAY_MS);
 
-/** What a consultant sees of a member. A member who never paid has no layer. */
+/** What a consultant sees of a member. */
 function profileOf(member: Member, records: Records, today: Date) {
   const isOwn = ({ 客户编号 }: { 客户编号: string }) => 客户编号 === member.客户编号;
   const payments = cashOf(records).filter(isOwn);
@@ -33,7 +35,7 @@ function profileOf(member: Member, records: Records, today: Date) {
   };
   return {
     member,
-    layer: LAYERS.find((layer) => rules[layer]),
+    layer: LAYERS.find((layer) => rules[layer]) ?? NEVER_PAID,
     sessions: sum(cards.map((card) => card.剩余次数)),
     /** The first day on which a card expires. */
     expiry: cards.map((card) => card.有效期至.toISOString().slice(0, 10)).sort()[0],
@@ -66,6 +68,7 @@ export function figuresOf(records: Records, today: Date) {
   return {
     profiles,
     layers: LAYERS.map((name) => count(({ layer }) => layer === name)),
+    neverPaid: count(({ layer }) => layer === NEVER_PAID),
     allSales: salesOf(cash),
     allConsumed: sum(visitsOf(records).map((row) => row.划扣金额)),
     balances: sum(records.members.map((member) => member.储值余额)),

@@ -197,22 +197,22 @@ values:
 tag: favorite_product
 display: {zh: 最常选的$(item_zh), en: Favorite $(item_en)}
 description:
-  zh: 次数最多的$(item_zh)，不含充值。
-  en: The most frequent $(item_en). A top-up does not count.
+  zh: 次数最多的$(item_zh)，不含赠品、充值和运费。
+  en: The most frequent $(item_en). Gifts, top-ups and shipping do not count.
 level: derived
 category: {zh: 消费, en: Spending}
 refresh: on_load
 sensitivity: $(sensitivity)
 preference:
   either:
-    - {table: "${consumption}", column: "${consumption.product}", where: "${consumption.no_top_up}"}
-    - {table: "${purchase}", column: "${purchase.product}", where: "${purchase.no_top_up}"}
+    - {table: "${consumption}", column: "${consumption.product}", where: "${consumption.is_product}"}
+    - {table: "${purchase}", column: "${purchase.product}", where: "${purchase.is_product}"}
 ---
 tag: next_offer
 display: {zh: 推荐$(item_zh), en: Next offer}
 description:
-  zh: 相似客户最常选的$(item_zh)，不含充值。
-  en: The $(item_en) that similar customers choose most. It is never a top-up.
+  zh: 相似客户最常选的$(item_zh)，不含赠品、充值和运费。
+  en: The $(item_en) that similar customers choose most. It is never a gift, a top-up or shipping.
 level: business
 category: {zh: 推荐与预测, en: Predictions}
 refresh: on_load
@@ -220,8 +220,51 @@ concept: next_offer
 sensitivity: $(sensitivity)
 recommend:
   either:
-    - {table: "${consumption}", column: "${consumption.product}", where: "${consumption.no_top_up}", include_bought: true}
-    - {table: "${purchase}", column: "${purchase.product}", where: "${purchase.no_top_up}", include_bought: true}
+    - {table: "${consumption}", column: "${consumption.product}", where: "${consumption.is_product}", include_bought: true}
+    - {table: "${purchase}", column: "${purchase.product}", where: "${purchase.is_product}", include_bought: true}
+---
+tag: favorite_category
+display: {zh: 最常选的分类, en: Favorite category}
+description:
+  zh: 次数最多的分类，不含赠品、充值和运费。
+  en: The most frequent category. Gifts, top-ups and shipping do not count.
+level: derived
+category: {zh: 消费, en: Spending}
+refresh: on_load
+sensitivity: $(sensitivity)
+preference:
+  either:
+    - {table: "${consumption}", column: "${consumption.category}", where: "${consumption.is_product}"}
+    - {table: "${purchase}", column: "${purchase.category}", where: "${purchase.is_product}"}
+---
+tag: chosen_categories
+display: {zh: 选过的分类, en: Categories chosen}
+description:
+  zh: 用于圈选选过某个分类、却没选过另一个分类的客户。
+  en: For audiences of the customers who have chosen one category and not another.
+level: derived
+category: {zh: 消费, en: Spending}
+refresh: on_load
+sensitivity: $(sensitivity)
+preference:
+  top: 100
+  either:
+    - {table: "${consumption}", column: "${consumption.category}", where: "${consumption.is_product}"}
+    - {table: "${purchase}", column: "${purchase.category}", where: "${purchase.is_product}"}
+---
+tag: next_category
+display: {zh: 跨品类推荐, en: Next category}
+description:
+  zh: 客户还没选过的分类中，相似客户最常选的一个。
+  en: Of the categories that the customer has not chosen yet, the one that similar customers choose most.
+level: business
+category: {zh: 推荐与预测, en: Predictions}
+refresh: on_load
+sensitivity: $(sensitivity)
+recommend:
+  either:
+    - {table: "${consumption}", column: "${consumption.category}", where: "${consumption.is_product}"}
+    - {table: "${purchase}", column: "${purchase.category}", where: "${purchase.is_product}"}
 ---
 tag: customer_layer
 concept: layer
@@ -229,14 +272,16 @@ display: {zh: 客户分层, en: Customer layer}
 description:
   either:
     - needs: ${balance}
-      zh: 取第一条符合的：新客 $(new_days) 天内首次付款；高潜储值余额不少于 $(balance)；活跃 $(active_days) 天内$(visit_zh)；流失预警 $(lapse_days) 天内$(visit_zh)；其余付过款的为沉睡。
+      zh: 取第一条符合的：新客 $(new_days) 天内首次付款；高潜储值余额不少于 $(balance)；活跃 $(active_days) 天内$(visit_zh)；流失预警 $(lapse_days) 天内$(visit_zh)；其余付过款的为沉睡，没付过款的会员为未消费。
       en: >-
         The first that applies: new customers first paid within $(new_days) days, high potential has a balance of at least
-        $(balance), active customers visited within $(active_days) days, those at risk within $(lapse_days), and all other buyers are dormant.
-    - zh: 取第一条符合的：新客 $(new_days) 天内首次付款；高潜近一年消费排在前两成且近期付过款；活跃 $(active_days) 天内$(visit_zh)；流失预警 $(lapse_days) 天内$(visit_zh)；其余付过款的为沉睡。
+        $(balance), active customers visited within $(active_days) days, those at risk within $(lapse_days), all other buyers are dormant,
+        and the remaining members have never paid.
+    - zh: 取第一条符合的：新客 $(new_days) 天内首次付款；高潜近一年消费排在前两成且近期付过款；活跃 $(active_days) 天内$(visit_zh)；流失预警 $(lapse_days) 天内$(visit_zh)；其余付过款的为沉睡，没付过款的会员为未消费。
       en: >-
         The first that applies: new customers first paid within $(new_days) days, high potential is a recent buyer in the top fifth
-        by spend, active customers visited within $(active_days) days, those at risk within $(lapse_days), and all other buyers are dormant.
+        by spend, active customers visited within $(active_days) days, those at risk within $(lapse_days), all other buyers are dormant,
+        and the remaining members have never paid.
 level: business
 category: {zh: 分层, en: Layers}
 refresh: on_load
@@ -256,12 +301,15 @@ rules:
     value: 流失预警
   - when: ${first_purchase} IS NOT NULL
     value: 沉睡
+  - when: EXISTS (SELECT 1 FROM ${members})
+    value: 未消费
 values:
   - {value: 新客, display: {zh: 新客, en: New}}
   - {value: 高潜, display: {zh: 高潜, en: High potential}}
   - {value: 活跃, display: {zh: 活跃, en: Active}}
   - {value: 流失预警, display: {zh: 流失预警, en: At risk}}
   - {value: 沉睡, display: {zh: 沉睡, en: Dormant}}
+  - {value: 未消费, display: {zh: 未消费, en: Never paid}}
 ---
 tag: predicted_potential
 display: {zh: 购买概率, en: Chance of a purchase}
@@ -302,6 +350,11 @@ expr: ${layer} = '${layer.流失预警}'
 segment: layer_dormant
 display: {zh: 沉睡, en: Dormant customers}
 expr: ${layer} = '${layer.沉睡}'
+---
+segment: layer_never_paid
+display: {zh: 未消费, en: Members who have never paid}
+needs: ${members}
+expr: ${layer} = '${layer.未消费}'
 ---
 segment: unused_sessions
 display: {zh: 有剩余次数但久未$(visit_zh), en: Sessions left but absent}
@@ -377,6 +430,7 @@ tiles:
   - {segment: "${layer_active}", width: 4}
   - {segment: "${layer_at_risk}", width: 4}
   - {segment: "${layer_dormant}", width: 4}
+  - {segment: "${layer_never_paid}", width: 4}
   - {segment: "${unused_sessions}", width: 4}
   - {view: "${sales_by_store}"}
   - {view: "${sales_by_category}"}

@@ -140,7 +140,7 @@ pub(crate) const REFUND: Role = Role(
 );
 pub(crate) const QUANTITY: Role = Role("=数量 =quantity 数量 件数 quantity qty units", "退");
 pub(crate) const CATEGORY: Role = Role(
-    "=category 品类 类目 类别 分类 category category_name categories_name product_type",
+    "=category 品类 类目 类别 分类 大类 category category_name categories_name product_type",
     "id",
 );
 pub(crate) const ITEM: Role = Role(

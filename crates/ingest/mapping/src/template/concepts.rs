@@ -5,7 +5,7 @@ use tagma_core::{
     ErrorKind,
     business_event::{
         BusinessEvent, EventKind, EventSource, EventView, column,
-        columns::{NET_AMOUNT, NO_SHOW},
+        columns::{AMOUNT, NET_AMOUNT, NO_SHOW},
     },
     document::ToDocument,
     error::{ServiceError, ServiceResult as Result},
@@ -43,8 +43,9 @@ const CONSENT: Role = Role(
 );
 const STORE: Role = Role("门店 店铺 分店 store shop branch club location", "");
 
-/// Besides [`words::TOP_UP`], these mean a top-up in the name or category of a product.
-const BALANCE_PRODUCTS: [&str; 2] = ["储值", "stored_value"];
+/// Besides [`words::TOP_UP`], the `LIKE` patterns for a name or category that is no product.
+const NON_PRODUCTS: &str = "%储值% %stored_value% 运费% 邮费% 快递费% 配送费% %shipping \
+                            shipping_fee% delivery_fee% postage% 赠品% 小样 sample samples";
 
 impl Planner<'_> {
     pub(super) fn add_concepts(&mut self) -> Result<()> {
@@ -196,15 +197,16 @@ impl Planner<'_> {
                 .view(event)?
                 .column(NET_AMOUNT)
                 .map(|one| one.name.clone());
-            let [_, product, category, _] = &properties;
+            let [amount, product, category, _] = &properties;
             let sale_types = words::EVENT.columns(&proposed, is_text).into_iter();
             // How a service was paid for can be a type of its own, such as 储值划扣.
             let sale_types = sale_types.filter(|one| {
                 event.kind == EventKind::Purchase && event.properties().contains(one)
             });
-            let condition = no_top_up(product.iter().chain(category), sale_types);
+            let condition =
+                is_product(product.iter().chain(category), sale_types, amount.is_some());
             self.inputs
-                .add(format!("{kind}.no_top_up"), Input::Text(condition));
+                .add(format!("{kind}.is_product"), Input::Text(condition));
             for (role, property) in EVENT_COLUMNS.into_iter().zip(properties) {
                 if let Some(property) = property {
                     self.inputs
@@ -388,21 +390,23 @@ fn column_names(table: Option<&TableSchema>, suits: impl Fn(ColumnType) -> bool)
     suitable.map(|one| one.name.clone()).collect()
 }
 
-/// The condition that a line is no top-up. A type of sale that names the balance can also be a
-/// payment from it.
-fn no_top_up<'n>(
+/// The condition that a line is no top-up, shipping or gift. A gift costs at most a token cent. A
+/// type of sale that names the balance can also be a payment from it.
+fn is_product<'n>(
     products: impl Iterator<Item = &'n Name>,
     sale_types: impl Iterator<Item = &'n Name>,
+    has_amount: bool,
 ) -> String {
     let top_ups = words::TOP_UP.0.split_whitespace();
-    let product_words = top_ups.clone().chain(BALANCE_PRODUCTS);
-    let products = products.flat_map(|name| product_words.clone().map(move |word| (name, word)));
-    let sale_types = sale_types.flat_map(|name| top_ups.clone().map(move |word| (name, word)));
-    let tests = products.chain(sale_types).map(|(name, word)| {
-        format!(
-            "lower(coalesce({}, '')) LIKE '%{word}%'",
-            print_scalar(&column(name))
-        )
+    let top_ups = top_ups.map(|word| format!("%{word}%"));
+    let others = NON_PRODUCTS.split_whitespace().map(str::to_owned);
+    let patterns = top_ups.clone().chain(others);
+    let products = products.flat_map(|name| patterns.clone().map(move |one| (name, one)));
+    let sale_types = sale_types.flat_map(|name| top_ups.clone().map(move |one| (name, one)));
+    let tests = products.chain(sale_types).map(|(name, pattern)| {
+        let name = print_scalar(&column(name));
+        format!("lower(coalesce({name}, '')) LIKE '{pattern}'")
     });
+    let tests = tests.chain(has_amount.then(|| format!("coalesce({AMOUNT}, 1) <= 0.01")));
     format!("NOT ({})", Vec::from_iter(tests).join(" OR "))
 }

@@ -94,7 +94,7 @@ level: derived
 category: 偏好
 owner: data
 refresh: on_load
-preference: {table: product_order, column: category, amount: net_amount}
+preference: {table: product_order, where: "coalesce(amount, 1) > 0.01", column: category, amount: net_amount}
 ---
 tag: viewed_products
 display: {zh: 常看商品, en: Viewed products}
@@ -139,7 +139,7 @@ level: business
 category: 推荐
 owner: marketing
 schedule: '0 3 * * *'
-recommend: {table: product_order, column: product, top: 3, tags: [skin_type, skin_concern]}
+recommend: {table: product_order, where: "coalesce(amount, 1) > 0.01", column: product, top: 3, tags: [skin_type, skin_concern]}
 ---
 tag: next_product_pitch
 display: {zh: 推荐语, en: Recommendation text}
@@ -150,6 +150,7 @@ owner: marketing
 schedule: '0 3 * * *'
 recommend:
   table: product_order
+  where: coalesce(amount, 1) > 0.01
   column: product
   tags: [skin_type, skin_concern]
   reasons:

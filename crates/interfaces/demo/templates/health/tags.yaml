@@ -263,6 +263,7 @@ owner: marketing
 schedule: '0 3 * * *'
 recommend:
   table: package_order
+  where: coalesce(amount, 1) > 0.01
   column: package
   include_bought: true
   tags: [pressure_band, glucose_band, weight_band, activity_level]

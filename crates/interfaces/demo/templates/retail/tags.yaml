@@ -187,7 +187,7 @@ level: business
 category: 门店
 owner: marketing
 schedule: '0 3 * * *'
-recommend: {table: retail_order, where: "source = 'store_sales'", column: category, tags: [online_interest]}
+recommend: {table: retail_order, where: "source = 'store_sales' AND coalesce(amount, 1) > 0.01", column: category, tags: [online_interest]}
 ---
 tag: predicted_potential
 display: {zh: 高潜（预测）, en: Predicted potential}
