@@ -70,7 +70,7 @@ pub(crate) async fn draft(context: &Context, json: &str) -> Result<Arc<PreparedS
 /// Invalid; PermissionDenied; Conflict for another revision, or a slot from a repository.
 #[tagma_macros::boxed]
 pub(crate) async fn save(context: &Context, json: &str, revision: u64) -> Result<SavedSlot> {
-    let document = SlotDocument::from_json(json)?;
+    let mut document = SlotDocument::from_json(json)?;
     let name = document.name.clone();
     context.caller.note("name", name.as_str());
     context.leads().await;
@@ -91,8 +91,10 @@ pub(crate) async fn save(context: &Context, json: &str, revision: u64) -> Result
         };
         return Err(Error::new(ErrorKind::Conflict, message));
     }
-    if old.is_some_and(|old| old.from_repository) {
-        return Err(read_only("slot", name.as_str()));
+    match old {
+        Some(old) if old.from_repository => return Err(read_only("slot", name.as_str())),
+        Some(old) => document.keep_draws_of(&old.document),
+        None => {}
     }
     check(context, &document, &ApplyDocuments::default(), None).await?;
     let mut saved = SavedSlot {
@@ -124,11 +126,14 @@ pub(in crate::service) async fn stage(
     let mut changed = Vec::new();
     for document in written {
         let old = known.iter().find(|one| *one.name() == document.name);
-        let new = SavedSlot {
+        let mut new = SavedSlot {
             document: document.clone(),
             from_repository: true,
             revision: old.map_or(LogIndex::ZERO, |old| old.revision),
         };
+        if let Some(old) = old {
+            new.document.keep_draws_of(&old.document);
+        }
         if old != Some(&new) {
             authorize_change(context, old).await?;
             changed.push(document);

@@ -25,7 +25,7 @@ pub(crate) type Fields = Vec<(String, String)>;
 
 fn compile(content: &Content) -> Result<ContentTemplate> {
     let wrapped = Map::from_iter([(CONTENT.to_owned(), Json::Object(content.clone()))]);
-    let compiled = ContentTemplate::compile_fields(&FIELDS, false, &wrapped);
+    let compiled = ContentTemplate::compile_fields(&FIELDS, true, &wrapped);
     Ok(compiled.map_err(tagma_delivery::Error::from)?)
 }
 

@@ -177,6 +177,23 @@ impl SlotDocument {
         declared.unwrap_or(position as u32 + 1)
     }
 
+    /// Orders the offers of each priority as in `old`, because the draw follows that order.
+    pub fn keep_draws_of(&mut self, old: &Self) {
+        let mut sorted = self.offers.clone();
+        for (position, offer) in sorted.iter_mut().enumerate() {
+            offer.priority = Some(self.priority(position));
+        }
+        let old_position = |name: &Name| old.offers.iter().position(|one| one.name == *name);
+        sorted.sort_by_key(|offer| old_position(&offer.name).unwrap_or(usize::MAX));
+        for position in 0..self.offers.len() {
+            let priority = Some(self.priority(position));
+            let next = sorted.extract_if(.., |one| one.priority == priority).next();
+            if let Some(offer) = next.filter(|one| one.name != self.offers[position].name) {
+                self.offers[position] = offer;
+            }
+        }
+    }
+
     pub(crate) fn holdout_thousandths(&self) -> u32 {
         (self.holdout * 10.0).round() as u32
     }

@@ -87,6 +87,17 @@ fn content_can_have_numbers_and_booleans() {
 }
 
 #[test]
+fn reordering_equal_offers_changes_no_draw() {
+    let slot = |names: [&str; 3]| {
+        let offers = names.map(|name| json!({"name": name, "priority": 1}));
+        SlotDocument::from_json(&json!({"slot": "s", "offers": offers}).to_string()).unwrap()
+    };
+    let mut reordered = slot(["new", "a", "b"]);
+    reordered.keep_draws_of(&slot(["b", "gone", "a"]));
+    assert_eq!(reordered, slot(["b", "a", "new"]));
+}
+
+#[test]
 fn an_offer_has_only_its_own_inputs() {
     let offers = json!([
         {"name": "a", "audience": "spend > 0"},

@@ -114,7 +114,7 @@ impl ContentTemplate {
     /// As [`Self::compile`], for content with the fields `infos`.
     pub fn compile_fields(
         infos: &[FieldInfo],
-        is_email: bool,
+        encodes_queries: bool,
         content: &Map<String, serde_json::Value>,
     ) -> Result<Self, ChannelError> {
         settings::validate("content field", infos, content)?;
@@ -126,7 +126,7 @@ impl ContentTemplate {
             let scan = limited_scan(&name, &source, tokens)?;
             tokens += scan.tokens;
             variables.extend(scan.variables);
-            let rewritten = if is_email {
+            let rewritten = if encodes_queries {
                 query_values::with_encoding(&scan.rewritten)
             } else {
                 scan.rewritten
