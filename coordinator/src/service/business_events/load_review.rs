@@ -68,10 +68,7 @@ pub(crate) async fn review_load(
     let mut events = catalog.business_events_at(catalog.applied);
     events.retain(|event| event.tables().contains(name));
     let events = BTreeSet::from_iter(events.iter().map(|event| event.name.clone()));
-    let read = ReadRequest {
-        at_least,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(at_least);
     let table_check = timeout(CHECK_TIMEOUT, check_loads(context, table, loads));
     let whole = context.catalog();
     let loaded = loads.iter().filter_map(|id| whole.producers.get(id));

@@ -13,18 +13,18 @@ impl ReadRequest {
         }
     }
 
-    /// A read at `index` or later.
-    pub(crate) fn at_least(index: LogIndex) -> Self {
+    /// A read at `index` or later; `None`: the served index.
+    pub(crate) fn at_least(index: impl Into<Option<LogIndex>>) -> Self {
         Self {
-            at_least: Some(index),
+            at_least: index.into(),
             ..Self::default()
         }
     }
 
-    /// A read at exactly `index`.
-    pub(crate) fn at_index(index: LogIndex) -> Self {
+    /// A read at exactly `index`; `None`: the served index.
+    pub(crate) fn at_index(index: impl Into<Option<LogIndex>>) -> Self {
         Self {
-            index: Some(index),
+            index: index.into(),
             ..Self::default()
         }
     }

@@ -62,10 +62,7 @@ pub(in crate::service) async fn refusing_by_reason(
     let catalog = context.catalog();
     let stored = catalog.refusals(purpose);
     // Wait for the settings' revision, since the segment may be newer than the served index.
-    let read = ReadRequest {
-        at_least: stored.revision.filter(|_| stored.segment.is_some()),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(stored.revision.filter(|_| stored.segment.is_some()));
     let point = ReadPoint::resolve(context, &read).await?;
     context.directory.reached_soon(point.index).await?;
     let map = context.directory.snapshot();

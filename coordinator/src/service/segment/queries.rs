@@ -359,10 +359,7 @@ impl SegmentService {
 
     /// Resolves `index` as a read would: checks that it is readable, or returns the served index.
     pub(crate) async fn read_index(&self, index: Option<LogIndex>) -> Result<LogIndex> {
-        let read = ReadRequest {
-            index,
-            ..ReadRequest::default()
-        };
+        let read = ReadRequest::at_index(index);
         Ok(ReadPoint::resolve(&self.context, &read).await?.index)
     }
 

@@ -98,10 +98,7 @@ pub(in crate::service) async fn load_effect(
     subject: EffectSubject,
     at_least: Option<LogIndex>,
 ) -> Result<Vec<LoadFigure>> {
-    let read = ReadRequest {
-        at_least,
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(at_least);
     let point = ReadPoint::resolve(context, &read).await?;
     let schema = point.named_table(table.as_str())?;
     let mut figures = match subject {

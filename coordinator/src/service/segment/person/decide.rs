@@ -1,6 +1,6 @@
 //! The decisions of several slots for one person, from one request to the person's shard.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::{FutureExt, TryFutureExt};
 use parking_lot::Mutex;
@@ -20,6 +20,7 @@ use super::{
     plan_cache::{PersonPlan, PlanCache, PlanSubject},
 };
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     service::{
         Context,
@@ -34,6 +35,9 @@ use crate::{
 /// Maximum number of slots in one request.
 pub(crate) const SLOTS_MAX: usize = 20;
 
+/// How long after a write decisions wait for it. A stalled shard must not delay every page.
+const WRITE_WAIT_MICROS: i64 = 1_000_000;
+
 /// A slot, compiled for one state of the definitions.
 pub(crate) struct PreparedSlot {
     pub(crate) slot: Slot,
@@ -41,6 +45,8 @@ pub(crate) struct PreparedSlot {
     pub(in crate::service) revision: Option<LogIndex>,
     /// Whether it reads something above its own sensitivity. It then returns only its default.
     pub(in crate::service) is_blocked: bool,
+    /// The tables whose new rows can change a decision immediately.
+    live_tables: BTreeSet<Name>,
 }
 
 /// The saved slots that were compiled since the definitions last changed.
@@ -79,7 +85,10 @@ impl PreparedSlot {
         revision: Option<LogIndex>,
     ) -> Result<Arc<Self>> {
         let is_blocked = context.exceeds_sensitivity(&document, catalog, None).await;
+        let lineage = context.lineage_of(catalog).await;
+        let inputs = Vec::from_iter(document.revealed().objects(&lineage));
         Ok(Arc::new(Self {
+            live_tables: lineage.live_tables(catalog, inputs),
             slot: Slot::new(document, catalog)?,
             revision,
             is_blocked,
@@ -139,14 +148,12 @@ pub(crate) async fn decide(
 ) -> Result<Decisions> {
     let name = (!person.is_empty()).then(|| PersonName::parse(person));
     let names = Vec::from_iter(name.transpose()?);
+    await_writes(context, slots).await;
     // Wait for the slots' revisions, so that the tags and the outcomes table that were applied with
     // them are readable.
     let served = *context.served.watch().borrow();
     let newest = slots.iter().filter_map(|one| one.revision).max();
-    let read = ReadRequest {
-        at_least: newest.filter(|revision| *revision > served),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(newest.filter(|revision| *revision > served));
     let (point, plans) = PlanCache::resolve(context, &read).await?;
     let _permit = context.gates.counts.enter().await?;
     let key = |one: &Arc<PreparedSlot>| Some((one.name().clone(), one.revision?));
@@ -185,6 +192,21 @@ pub(crate) async fn decide(
     })
 }
 
+/// Waits until the committed rows that `slots` read are served. Other writes cause no wait.
+async fn await_writes(context: &Context, slots: &[Arc<PreparedSlot>]) {
+    let served = *context.served.watch().borrow();
+    let catalog = context.catalog();
+    let Some((_, oldest)) = catalog.stamps.get_next(&served.next()) else {
+        return;
+    };
+    let is_newer = |table: &Name| catalog.last_writes.get(table) >= Some(oldest);
+    if slots.iter().any(|one| one.live_tables.iter().any(is_newer)) {
+        let left = WRITE_WAIT_MICROS - (now_micros() - oldest).clamp(0, WRITE_WAIT_MICROS);
+        let timeout = Duration::from_micros(left.unsigned_abs());
+        let _lagging = context.served_at(catalog.applied, timeout).await;
+    }
+}
+
 /// Why a person's data must not be used, if so. It follows the rules of `refusals::refusing`, but
 /// shares the plan of the purpose's segment between requests, and does not query every shard.
 async fn refusal(context: &Context, person: OneId) -> Result<Option<&'static str>> {
@@ -196,10 +218,7 @@ async fn refusal(context: &Context, person: OneId) -> Result<Option<&'static str
     let context = &context.unrestricted();
     let stored = catalog.refusals(purpose);
     // Wait for the settings' revision, since the segment may be newer than the served index.
-    let read = ReadRequest {
-        at_least: stored.revision.filter(|_| stored.segment.is_some()),
-        ..ReadRequest::default()
-    };
+    let read = ReadRequest::at_least(stored.revision.filter(|_| stored.segment.is_some()));
     let (point, plans) = PlanCache::resolve(context, &read).await?;
     context.directory.reached_soon(point.index).await?;
     let oneids = with_merged(context.directory.snapshot().forest(), &[person]);

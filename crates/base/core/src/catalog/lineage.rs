@@ -311,6 +311,25 @@ impl Lineage {
         found
     }
 
+    /// The stored tables whose new rows change `open` without a tag run.
+    pub fn live_tables(&self, catalog: &Catalog, mut open: Vec<DataObject>) -> BTreeSet<Name> {
+        let mut seen = BTreeSet::new();
+        let mut tables = Vec::new();
+        while let Some(object) = open.pop() {
+            if let DataObject::Rows(name) | DataObject::Table(name) = &object {
+                tables.extend(catalog.table_at(name.as_str(), catalog.applied));
+            }
+            let tag = |name: &Name| catalog.tag_called(name.as_str(), catalog.applied);
+            let needs_run =
+                matches!(&object, DataObject::Tag(name) if tag(name).is_some_and(|tag| !tag.live));
+            if !needs_run && seen.insert(object.clone()) {
+                open.extend(self.inputs.get(&object).into_iter().flatten().cloned());
+            }
+        }
+        let stored = tables.into_iter().flat_map(TableSchema::stored_tables);
+        stored.map(|table| table.name.clone()).collect()
+    }
+
     /// The label of data that may be derived from any object.
     pub fn highest_label(&self) -> Label {
         let labels = self.labels.values().copied();
