@@ -49,7 +49,8 @@ pub(crate) const SENDING_HELD: &str = "tagma_sending_held";
 pub(crate) const JOB_FAILING: &str = "tagma_job_failing";
 pub(crate) const JOB_LAST_SUCCESS: &str = "tagma_job_last_success_timestamp_seconds";
 pub(crate) const JOB_LAST_ERROR: &str = "tagma_job_last_error_timestamp_seconds";
-const CONNECTOR_ERRORS: &str = "tagma_connector_errors_total";
+pub(crate) const CONNECTOR_ERRORS: &str = "tagma_connector_errors_total";
+pub(crate) const CONNECTOR_REFUSED: &str = "tagma_connector_refused_requests_total";
 pub(crate) const CONNECTOR_FAILING: &str = "tagma_connector_failing";
 pub(crate) const CONNECTOR_PAUSED: &str = "tagma_connector_paused";
 pub(crate) const CONNECTOR_LAG: &str = "tagma_connector_lag_seconds";
@@ -100,8 +101,8 @@ pub(crate) fn batch_committed(requests: &[Recorded]) {
     metrics::counter!(INGEST_PEOPLE_CREATED).increment(total(|request| request.created));
 }
 
-pub(crate) fn connector_errors(connector: &str, count: u64) {
-    metrics::counter!(CONNECTOR_ERRORS, "connector" => connector.to_owned()).increment(count);
+pub(crate) fn count_for_connector(metric: &'static str, connector: &str, count: u64) {
+    metrics::counter!(metric, "connector" => connector.to_owned()).increment(count);
 }
 
 pub(crate) fn leader_changed() {

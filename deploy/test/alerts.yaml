@@ -269,6 +269,15 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaConnectorFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaWebhookRefused
+    interval: 1m
+    input_series:
+      - {series: 'tagma_connector_refused_requests_total{tagma_cluster="bad",connector="shop"}', values: 0x20 7x10}
+      - {series: 'tagma_connector_refused_requests_total{tagma_cluster="good",connector="shop"}', values: 7x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaWebhookRefused",tagma_cluster="bad"}', value: 1}]
   - name: TagmaExportFailing
     interval: 1m
     input_series:

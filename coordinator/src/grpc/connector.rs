@@ -120,7 +120,9 @@ async fn control_connector(
 }
 
 fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
-    let now = connector::status(context, &stored);
+    let mut now = connector::status(context, &stored);
+    let refusals = connector::inbound::Inboxes::shared(context).refusals(&stored);
+    now.warnings.extend(refusals.warning(now_micros()));
     let document = stored.document;
     let totals = document.totals(&context.catalog());
     let (last_error_unix_us, last_error) = now.last_error.unzip();
@@ -139,6 +141,7 @@ fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
         rows: totals.rows,
         rejected: totals.rejected,
         suppressed: totals.suppressed,
+        refused_requests: refusals.count,
         position: totals.position,
         backlog: now.backlog,
         lag_ms: now.synced.map(lag_ms),

@@ -8,7 +8,7 @@ use tagma_core::{ErrorKind, Term};
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     channel::{GrpcChannel, is_for_cluster, was_refused, within_cluster},
-    rpc::{AnyMessage, Call, Client, Method, Reply, UnaryRequest, downcast, erase},
+    rpc::{AnyMessage, Call, Client, Method, Reply, Retry, UnaryRequest, downcast, erase},
 };
 use tokio::time::{Instant, timeout};
 use tonic::{Code, Request, Response, Status, metadata::MetadataMap};
@@ -109,7 +109,8 @@ impl Forwarder {
 
     /// Serves a request on the leader: with `here` if that is this node, else by forwarding it.
     /// A node that has lost its leadership has done nothing, so the request is retried on the next
-    /// leader. The call's audit record is written first.
+    /// leader. So is a call that is safe to repeat, if the loss of the leader interrupts it. The
+    /// call's audit record is written first.
     ///
     /// # Errors
     /// Those of the leader; NotLeader if there is none for a long time.
@@ -135,7 +136,8 @@ impl Forwarder {
         Q: UnaryRequest,
         H: Future<Output = Result<Q::Response, Status>> + Send + 'a,
     {
-        Call::new(self.unaudited(Q::method(), request.map(erase), Handler::new(here)))
+        let call = self.find_leader_and_call(Q::method(), request.map(erase), Handler::new(here));
+        Call::new(Box::pin(call))
     }
 
     fn audited<'a>(
@@ -155,19 +157,10 @@ impl Forwarder {
             } else {
                 caller.record_start().await.map_err(status)?;
             }
-            let response = self.unaudited(method, request, here).await?;
+            let response = Box::pin(self.find_leader_and_call(method, request, here)).await?;
             note_subject(&caller, response.get_ref().as_any());
             Ok(response)
         })
-    }
-
-    fn unaudited<'a>(
-        &'a self,
-        method: &'static Method,
-        request: Request<AnyMessage>,
-        here: Handler<'a>,
-    ) -> Reply<'a, AnyMessage> {
-        Box::pin(self.find_leader_and_call(method, request, here))
     }
 
     async fn find_leader_and_call(
@@ -179,13 +172,14 @@ impl Forwarder {
         self.check_cluster(request.metadata())?;
         let mut search = Search::default();
         let mut changes = self.leader.changes();
-        let is_passed_on = request.metadata().get(FORWARDED).is_some();
+        let mut is_passed_on = request.metadata().get(FORWARDED).is_some();
         let (metadata, _, message) = request.into_parts();
+        let mut interruption = None;
         loop {
             let term = changes.borrow_and_update().term;
             let leader = self.leader.leader().map_err(status)?;
             let is_led = leader != Leader::Unknown;
-            let outcome = match leader {
+            let outcome = match leader.clone() {
                 Leader::Here => {
                     self.leader.leads().await;
                     (here.0)(method.clone_request(&message)).await
@@ -195,23 +189,30 @@ impl Forwarder {
                     *request.metadata_mut() = metadata.clone();
                     let client = Client::new(self.channel(&address)?);
                     let mut client = client.max_decoding_message_size(MESSAGE_BYTES_MAX);
-                    let passed = client.call_method(method, forwarded(request));
-                    passed.await.map_err(relayed)
+                    client.call_method(method, forwarded(request)).await
                 }
                 Leader::At(address) => Err(status(Error::not_leader(Some(address)))),
                 Leader::Unknown => Err(status(Error::not_leader(None))),
             };
-            // For a forwarded request, the node that forwarded it looks for the next leader.
-            if is_passed_on || !outcome.as_ref().is_err_and(had_no_effect) {
+            let Err(failed) = outcome else {
                 return outcome;
-            }
-            if search.is_over(term, is_led) {
-                return outcome;
+            };
+            let is_replaced = changes.borrow().term != term
+                || self.leader.leader().is_ok_and(|now| now != leader);
+            if method.rule.retry == Retry::Safe && was_interrupted(&failed, is_replaced) {
+                // Only this node knows that the leader was lost, so it looks for the next one.
+                is_passed_on = false;
+                interruption = Some(relayed(failed.clone()));
+            } else if is_passed_on || !had_no_effect(&failed) {
+                // For a forwarded request, the node that forwarded it looks for the next leader.
+                return Err(relayed(failed));
             }
             // The timeout is for a node that becomes able to lead again without any change in
             // `changes`.
-            if let Ok(Err(_stopped)) = timeout(LEADER_POLL_INTERVAL, changes.changed()).await {
-                return outcome;
+            let changed = timeout(LEADER_POLL_INTERVAL, changes.changed());
+            if search.is_over(term, is_led) || matches!(changed.await, Ok(Err(_))) {
+                // NotLeader would claim that an interrupted attempt had no effect.
+                return Err(interruption.unwrap_or(failed));
             }
         }
     }
@@ -260,6 +261,13 @@ impl Search {
 /// connection.
 fn had_no_effect(refused: &Status) -> bool {
     error(refused).kind() == ErrorKind::NotLeader || was_refused(refused)
+}
+
+/// Whether the request failed because its connection broke, or because its leader was replaced.
+fn was_interrupted(failed: &Status, is_replaced: bool) -> bool {
+    let kind = error(failed).kind();
+    let is_transient = matches!(kind, ErrorKind::Timeout | ErrorKind::Unavailable);
+    !had_no_effect(failed) && (failed.source().is_some() || is_replaced && is_transient)
 }
 
 /// The status for the client of a forwarded request that failed. A lost connection becomes Timeout,

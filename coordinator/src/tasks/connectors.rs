@@ -113,6 +113,8 @@ impl Supervisor {
             let status = connector::status(&self.context, connector);
             self.report(name, &status);
             runs.extend(new_run(connector, &status, catalog.level));
+            let refusals = Inboxes::shared(&self.context).refusals(connector);
+            runs.extend(connector.record_refusals(refusals, now_micros()));
             if is_failing(&status) {
                 // Omits the error itself, which only users with access to the connector's source
                 // may see.
@@ -165,11 +167,13 @@ impl Supervisor {
     }
 
     fn report(&mut self, name: &Name, status: &ConnectorStatus) {
+        // An alert sees the first increase only of a series that already exists.
+        metrics::count_for_connector(metrics::CONNECTOR_REFUSED, name.as_str(), 0);
         let mut synced = status.synced;
         if let Some(job) = self.jobs.get_mut(name) {
             let errors = status.errors.saturating_sub(job.reported_errors);
             job.reported_errors = status.errors;
-            metrics::connector_errors(name.as_str(), errors);
+            metrics::count_for_connector(metrics::CONNECTOR_ERRORS, name.as_str(), errors);
             if let Some((_, error)) = status.last_error.as_ref().filter(|_| errors > 0) {
                 warn!(connector = %name, state = status.state.name(), %error, "connector error");
             }

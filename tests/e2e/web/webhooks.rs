@@ -225,7 +225,7 @@ async fn long_a_follower_accepts_requests_while_the_leader_is_killed() -> Result
     save(&mut browser, json!({"preset": "shopify"})).await?;
     declare_proposed_tables(&mut browser).await?;
     let rest = send(&browser, deliveries(), || cluster.kill_coordinator(leader)).await?;
-    send_until_acknowledged(&browser, rest).await?;
+    assert!(rest.is_empty(), "{rest:?}");
     check_equal_to_the_shop(&cluster.client_of(follower)?)
 }
 
@@ -267,6 +267,8 @@ async fn bad_requests_store_nothing_and_an_erasure_drops_the_recent_ones() -> Re
     browser.send(request(&browser)).await?.fails(503, "retry")?;
     let shown = client.ask(&["connector", "resume", "shop"])?;
     assert!(shown["rows"] == 0 && shown["rejected"] == 0, "{shown}");
+    assert_eq!(shown["refused_requests"], 4);
+    assert!(shown["warnings"].to_string().contains("refused"), "{shown}");
 
     browser
         .send(request(&browser))
@@ -282,6 +284,27 @@ async fn bad_requests_store_nothing_and_an_erasure_drops_the_recent_ones() -> Re
     // The shop still has the erased person.
     assert_eq!(browser.send(request(&browser)).await?.status, 200);
     assert!(!recent(&mut browser).await?.to_string().contains("marker"));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decision_sees_an_acknowledged_order() -> Result<()> {
+    let mut server = Server::start_with(&["--shards=1", "--http=127.0.0.1:0"])?;
+    let mut browser = Browser::of(server.process())?;
+    save(&mut browser, json!({"preset": "shopify"})).await?;
+    declare_proposed_tables(&mut browser).await?;
+    let slot = "{slot: s, offers: [{name: a, audience: '(SELECT count(*) FROM orders) > 0'}]}";
+    apply(&mut browser, &json!(slot)).await?;
+    let at = "2026-01-01T08:00:00Z";
+    for id in 1..20 {
+        let email = format!("c{id}@example.com");
+        let order = json!({"id": id, "email": email, "created_at": at, "updated_at": at});
+        let request = signed(&browser, SECRET, "orders/updated", &order.to_string());
+        assert_eq!(browser.send(request).await?.status, 200);
+        let request = json!({"person": format!("email:{email}"), "slots": ["s"]});
+        let decided = browser.call("/api/tagma.slot.v1.SlotService/Decide", request);
+        assert_eq!(decided.await?["decisions"][0]["offer"], "a");
+    }
     Ok(())
 }
 

@@ -157,6 +157,10 @@ export function ConnectorPanel({ connector, kind, onEdit, onClose }: Props) {
               label: t("suppressed"),
               value: f.number(connector.suppressed),
             },
+            connector.refusedRequests > 0n && {
+              label: t("refusedRequests"),
+              value: f.number(connector.refusedRequests),
+            },
             { label: t("position"), value: connector.position },
             { label: t("lag"), value: f.duration(connector.lagMs) },
             { label: t("backlog"), value: f.number(connector.backlog) },

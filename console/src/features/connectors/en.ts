@@ -20,6 +20,7 @@ export const en = {
   "state.paused": "Paused",
   rows: "Rows written",
   rejected: "Rejected rows",
+  refusedRequests: "Refused requests",
   suppressed: "Dropped (erased people)",
   lag: "Lag",
   backlog: "Backlog",

@@ -22,6 +22,7 @@ export const zh: Translation<typeof en> = {
   "state.paused": "已暂停",
   rows: "写入行数",
   rejected: "异常行数",
+  refusedRequests: "被拒绝的请求",
   suppressed: "已拦截（已删除的客户）",
   lag: "延迟",
   backlog: "积压",

@@ -18,6 +18,8 @@ export default {
     "启用“{name}”的回调地址后，公众号后台的菜单和自动回复会失效，原服务器也不再收到消息。如需保留原服务器，请填写转发地址",
   connector_awaits_table: "在创建数据表“{table}”之前，连接器“{name}”会拒绝所有请求",
   requests_hidden: "请求中可能包含任何数据，需要最高密级才能查看",
+  requests_refused:
+    "最近 7 天有请求被拒绝（累计 {count} 次），发送方可能不会重发。请检查密钥和最近一次错误，并导入缺失的数据",
   webhook_signature:
     "签名缺失或有误：请求头“{header}”应为请求体的 HMAC-SHA256（十六进制或 Base64）",
   webhook_not_json: "请求体必须是 JSON（{problem}）",

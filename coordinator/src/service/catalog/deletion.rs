@@ -163,7 +163,7 @@ async fn delete_record(context: &Context, deletion: &DocumentDeletion) -> Result
         "connector" => {
             let stored = StoredConnector::named(&context.catalog(), name)?;
             deletion.check_revision(stored.revision.0)?;
-            stored.delete().to_vec()
+            stored.delete()
         }
         "export" => {
             let export = snapshots::named(context, name).await?;

@@ -14,7 +14,7 @@ use tagma_load::connector::{
     ConnectorDocument, ConnectorMonitor, ConnectorState, ConnectorStatus, ResetRequest, RunRequest,
 };
 
-use super::{JobFactory, StoredConnector, documents::check_change, secrets};
+use super::{JobFactory, StoredConnector, documents::check_change, inbound::Inboxes, secrets};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
@@ -59,6 +59,12 @@ pub(crate) fn status(context: &Context, connector: &StoredConnector) -> Connecto
                 .collect();
         }
         status.synced = status.synced.max(Some(run.started));
+    }
+    // A stranger's request must not hide an error of the settings.
+    let failing = [ConnectorState::Failed, ConnectorState::Retrying];
+    if !failing.contains(&status.state) {
+        let refusal = Inboxes::shared(context).last_refusal(&connector.document.name);
+        status.last_error = refusal.or(status.last_error);
     }
     // A resolved error may quote a row of a person who has since been erased.
     let catalog = context.catalog();

@@ -9,7 +9,7 @@ use tagma_channels::{
 };
 use tagma_contacts::{ClusterStore, ContactSync, Layout};
 use tagma_core::{
-    ErrorKind, LogIndex, Message, ToMessage,
+    ErrorKind, LogIndex, Message, Term, ToMessage,
     catalog::Catalog,
     message,
     schema::{Name, TableSchema},
@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The revision of a connector, and the generation of its table.
-type Version = [LogIndex; 2];
+type Version = (LogIndex, LogIndex, Term);
 
 /// The open client of each contacts connector, which its runs and callbacks share.
 #[derive(Default)]
@@ -46,10 +46,9 @@ impl JobFactory {
     fn open_contacts(&self, connector: &StoredConnector) -> Result<Arc<ContactSync>> {
         let catalog = self.context.catalog();
         let document = &connector.document;
-        let version = [
-            connector.revision,
-            catalog.table_generation(&document.table, catalog.applied),
-        ];
+        let generation = catalog.table_generation(&document.table, catalog.applied);
+        // Another leader may have opened the producers since an earlier term.
+        let version = (connector.revision, generation, catalog.term);
         let mut open = self.contacts.0.lock();
         if let Some((_, sync)) = open.get(&document.name).filter(|one| one.0 == version) {
             return Ok(Arc::clone(sync));

@@ -113,6 +113,13 @@ impl JobFactory {
 }
 
 impl ConnectorHost for NodeHost {
+    fn check_leadership(&self) -> Result<(), Failure> {
+        if self.context.raft.leadership().borrow().is_leader {
+            return Ok(());
+        }
+        Err(failure(Error::not_leader(None)))
+    }
+
     fn sync_contacts<'a>(
         &'a self,
         document: &'a ConnectorDocument,

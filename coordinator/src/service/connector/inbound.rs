@@ -7,23 +7,28 @@ use serde_json::Value as Json;
 use tagma_channels::{Callback, CallbackReply};
 use tagma_client::Failure;
 use tagma_core::{
-    ErrorKind, LogIndex, ToMessage, access::Label, business_event::EventKind, catalog::Catalog,
-    message, schema::Name,
+    ErrorKind, LogIndex, Message, ToMessage, access::Label, business_event::EventKind,
+    catalog::Catalog, message, schema::Name,
 };
 use tagma_load::connector::{InboundRequest, Inbox, RecentRequest, RecentRequests, Trigger};
 
-use super::{JobFactory, JobInputs, StoredConnector, contacts};
+use super::{JobFactory, JobInputs, StoredConnector, contacts, records::Refusals};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
+    metrics,
     service::Context,
 };
 
 const RETRY_MS: u64 = 1_000;
 
-/// The inboxes of the connectors that have had a request.
+/// The inboxes of the connectors that have had a request, and their refusals under this leader.
 #[derive(Default)]
-pub(crate) struct Inboxes(Mutex<BTreeMap<Name, OpenInbox>>);
+pub(crate) struct Inboxes {
+    open: Mutex<BTreeMap<Name, OpenInbox>>,
+    /// The totals, which the catalog may not have yet, and the last cause.
+    refused: Mutex<BTreeMap<Name, (Refusals, Message)>>,
+}
 
 struct OpenInbox {
     inputs: JobInputs,
@@ -39,10 +44,35 @@ impl Inboxes {
 
     /// Keeps only the inboxes of `connectors`, and drops their expired requests.
     pub(crate) fn retain(&self, connectors: &[StoredConnector], last_erasure: LogIndex) {
-        self.0.lock().retain(|name, open| {
+        let exists = |name: &Name| connectors.iter().any(|one| one.document.name == *name);
+        self.refused.lock().retain(|name, _| exists(name));
+        self.open.lock().retain(|name, open| {
             open.recent.expire(now_micros(), last_erasure);
-            connectors.iter().any(|one| one.document.name == *name)
+            exists(name)
         });
+    }
+
+    /// A connector's refusals under all leaders.
+    pub(crate) fn refusals(&self, connector: &StoredConnector) -> Refusals {
+        let all = self.refused.lock();
+        let own = all.get(&connector.document.name);
+        own.map_or(connector.refusals, |(own, _)| connector.refusals.max(*own))
+    }
+
+    /// The time and the cause of a connector's last refusal under this leader.
+    pub(super) fn last_refusal(&self, name: &Name) -> Option<(i64, Message)> {
+        let (refusals, cause) = self.refused.lock().get(name).cloned()?;
+        Some((refusals.last?, cause))
+    }
+
+    fn count_refusal(&self, connector: &StoredConnector, error: &Error) {
+        let name = &connector.document.name;
+        metrics::count_for_connector(metrics::CONNECTOR_REFUSED, name.as_str(), 1);
+        let mut all = self.refused.lock();
+        let (refusals, cause) = all.entry(name.clone()).or_default();
+        refusals.count = refusals.count.max(connector.refusals.count) + 1;
+        refusals.last = Some(now_micros());
+        *cause = error.to_message();
     }
 
     fn open(
@@ -53,7 +83,7 @@ impl Inboxes {
     ) -> Arc<Inbox> {
         let name = &connector.document.name;
         let inputs = JobInputs::of(connector, catalog);
-        let mut all = self.0.lock();
+        let mut all = self.open.lock();
         let recent = match all.get(name) {
             Some(open) if open.inputs == inputs => return Arc::clone(&open.inbox),
             Some(open) => Arc::clone(&open.recent),
@@ -84,14 +114,30 @@ pub(crate) async fn receive(
     callback: Callback,
 ) -> Result<CallbackReply> {
     context.leads().await;
-    let catalog = context.catalog();
-    let connector = match StoredConnector::find(&catalog, name)? {
-        Some(one) if one.document.has_contacts() => {
-            return contacts::receive(context, &one, &callback).await;
-        }
-        Some(one) if one.document.kind.trigger == Trigger::Requests => one,
-        _ => return Err(Error::unknown("connector", name, None)),
+    let connector = StoredConnector::find(&context.catalog(), name)?
+        .filter(|one| one.document.has_contacts() || one.document.kind.trigger == Trigger::Requests)
+        .ok_or_else(|| Error::unknown("connector", name, None))?;
+    let is_post = callback.method == "POST";
+    let result = if connector.document.has_contacts() {
+        contacts::receive(context, &connector, &callback).await
+    } else {
+        receive_rows(context, &connector, callback).await
     };
+    // A request that outlasts the leadership is given to the next leader.
+    if let Err(error) = &result
+        && is_post
+        && context.raft.leadership().borrow().is_leader
+    {
+        Inboxes::shared(context).count_refusal(&connector, error);
+    }
+    result
+}
+
+async fn receive_rows(
+    context: &Context,
+    connector: &StoredConnector,
+    callback: Callback,
+) -> Result<CallbackReply> {
     if callback.method != "POST" {
         return Err(Error::new(
             ErrorKind::Invalid,
@@ -99,7 +145,7 @@ pub(crate) async fn receive(
         ));
     }
     let factory = JobFactory::installed(context)?;
-    let inbox = Inboxes::shared(context).open(&factory, &connector, &catalog);
+    let inbox = Inboxes::shared(context).open(&factory, connector, &context.catalog());
     let request = InboundRequest {
         headers: callback.headers,
         body: callback.body,
@@ -135,7 +181,7 @@ pub(crate) fn recent_requests(context: &Context, name: &str) -> Result<Vec<Recen
         return Err(Error::new(ErrorKind::PermissionDenied, problem));
     }
     let inboxes = Inboxes::shared(context);
-    let all = inboxes.0.lock();
+    let all = inboxes.open.lock();
     let open = all.get(&connector.document.name);
     let listed = open.map(|open| open.recent.list(now_micros(), catalog.erasures.last));
     Ok(listed.unwrap_or_default())

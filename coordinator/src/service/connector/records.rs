@@ -4,15 +4,18 @@
 //! | --- | --- |
 //! | `connector/NAME` | The document and its origin |
 //! | `connector-paused/NAME` | Exists while it is paused |
+//! | `connector-refused/NAME` | Its [`Refusals`], if it has any |
 //! | `connector-run/NAME` | The last complete scheduled run |
 //! | `secret/connector/NAME` | Its stored secrets, encrypted |
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     catalog::{Catalog, Expected, RecordChange},
+    message,
     segment::nearest,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 use tagma_load::connector::ConnectorDocument;
 
@@ -21,6 +24,7 @@ use crate::error::{Error, Result};
 
 const DOCUMENT: &str = "connector/";
 const PAUSED: &str = "connector-paused/";
+const REFUSED: &str = "connector-refused/";
 const RUN: &str = "connector-run/";
 
 #[derive(Deserialize)]
@@ -40,6 +44,27 @@ pub(crate) struct CompleteRun {
     pub(crate) warnings: Vec<String>,
 }
 
+/// The inbound requests that a connector has not stored. Later totals compare as greater.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Refusals {
+    pub(crate) count: u64,
+    /// When the last one arrived, in microseconds since the Unix epoch.
+    pub(crate) last: Option<i64>,
+}
+
+impl Refusals {
+    /// The warning, for a week after the last one.
+    pub(crate) fn warning(self, now: i64) -> Option<Message> {
+        let warning = message!(
+            "requests_refused",
+            "requests were refused in the last 7 days ({count} in total), and the sender may not \
+             repeat them: check the secret and the last error, and import what is missing",
+            count = self.count
+        );
+        (self.last? > now - 7 * MICROS_PER_DAY).then_some(warning)
+    }
+}
+
 /// A connector as the catalog has it.
 pub(crate) struct StoredConnector {
     pub(crate) document: ConnectorDocument,
@@ -47,6 +72,7 @@ pub(crate) struct StoredConnector {
     pub(crate) from_repository: bool,
     pub(crate) is_paused: bool,
     pub(crate) last_run: Option<CompleteRun>,
+    pub(super) refusals: Refusals,
 }
 
 impl StoredConnector {
@@ -76,7 +102,10 @@ impl StoredConnector {
         let body: Body = serde_json::from_str(&record.body).map_err(|error| corrupt(&error))?;
         let document = ConnectorDocument::from_keys(body.document);
         let run = records.get(&format!("{RUN}{name}"));
+        let refusals = records.get(&format!("{REFUSED}{name}"));
+        let refusals = refusals.and_then(|one| serde_json::from_str(&one.body).ok());
         Ok(Some(Self {
+            refusals: refusals.unwrap_or_default(),
             document: document.map_err(|error| corrupt(&error))?,
             revision: record.revision,
             from_repository: body.from_repository,
@@ -130,11 +159,20 @@ impl StoredConnector {
         RecordChange::put(self.key(RUN), Expected::Any, body.to_string())
     }
 
+    /// The record change that stores `refusals`, if it is due. Anyone can cause refusals, so there
+    /// are at most two such changes per minute.
+    pub(crate) fn record_refusals(&self, refusals: Refusals, now: i64) -> Option<RecordChange> {
+        let is_due = self.refusals.last < Some(now - 60 * MICROS_PER_SECOND);
+        let put = |body| RecordChange::put(self.key(REFUSED), Expected::Any, body);
+        (is_due && refusals > self.refusals).then(|| put(json!(refusals).to_string()))
+    }
+
     /// The record changes that delete it. Its rows and its position stay.
-    pub(in crate::service) fn delete(&self) -> [RecordChange; 4] {
+    pub(in crate::service) fn delete(&self) -> Vec<RecordChange> {
         let secrets = secrets::owner(&self.document).key();
-        let keys = [self.key(DOCUMENT), self.key(PAUSED), self.key(RUN), secrets];
-        keys.map(|key| RecordChange::delete(key, Expected::Any))
+        let keys = [DOCUMENT, PAUSED, REFUSED, RUN].map(|prefix| self.key(prefix));
+        let keys = keys.into_iter().chain([secrets]);
+        Vec::from_iter(keys.map(|key| RecordChange::delete(key, Expected::Any)))
     }
 
     fn key(&self, prefix: &str) -> String {

@@ -245,7 +245,7 @@ fn current_error(connector: &Connector) -> Option<Failure> {
     Some(Failure::local(kind, message))
 }
 
-fn fields(one: &Connector) -> [(&'static str, Json); 18] {
+fn fields(one: &Connector) -> [(&'static str, Json); 19] {
     let time = |at: Option<i64>| json!(at.map(Instant::new));
     [
         ("connector", json!(one.name)),
@@ -256,6 +256,7 @@ fn fields(one: &Connector) -> [(&'static str, Json); 18] {
         ("rows", json!(one.rows)),
         ("rejected", json!(one.rejected)),
         ("suppressed", json!(one.suppressed)),
+        ("refused_requests", json!(one.refused_requests)),
         ("position", json!(text(&one.position))),
         ("backlog", json!(one.backlog)),
         ("lag_seconds", json!(one.lag_ms.map(|ms| ms as f64 / 1e3))),

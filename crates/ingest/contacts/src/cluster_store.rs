@@ -52,7 +52,7 @@ impl Producer {
         let mut last = self.last.lock().await;
         let mut header = match last.take() {
             Some(header) => header,
-            None => self.open(&store.connection).await?,
+            None => self.open(store).await?,
         };
         // The services report whole seconds.
         let now = store.now() / MICROS_PER_SECOND * MICROS_PER_SECOND;
@@ -73,11 +73,11 @@ impl Producer {
     }
 
     /// Fences all earlier writes.
-    async fn open(&self, connection: &Connection) -> Result<WriteRequest, Failure> {
+    async fn open(&self, store: &ClusterStore) -> Result<WriteRequest, Failure> {
+        store.host.check_leadership()?;
         let name = self.name.clone();
-        let opened = connection
-            .open_producer(OpenProducerRequest { name })
-            .await?;
+        let request = OpenProducerRequest { name };
+        let opened = store.connection.open_producer(request).await?;
         Ok(WriteRequest {
             producer: opened.producer,
             epoch: opened.epoch,

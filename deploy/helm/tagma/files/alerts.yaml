@@ -194,6 +194,13 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} cannot read its source."
           runbook: docs/operate/runbook.md#tagmaconnectorfailing
+      - alert: TagmaWebhookRefused
+        expr: |
+          sum by (tagma_cluster, connector) (increase(tagma_connector_refused_requests_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} has refused requests in the last hour."
+          runbook: docs/operate/runbook.md#tagmawebhookrefused
       - alert: TagmaExportFailing
         expr: |
           max by (tagma_cluster, export) (tagma_export_failing) == 1

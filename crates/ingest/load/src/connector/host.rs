@@ -34,6 +34,10 @@ pub enum IdentifierMatch {
 
 /// The server that runs a connector.
 pub trait ConnectorHost: tagma_host::Node {
+    /// Fails with NotLeader unless this server leads. A former leader must not open a producer: the
+    /// call would be forwarded, and would fence the writes of its successor.
+    fn check_leadership(&self) -> Result<(), Failure>;
+
     /// Runs a `wecom` or `official_account` connector once.
     fn sync_contacts<'a>(
         &'a self,

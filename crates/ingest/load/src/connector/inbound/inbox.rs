@@ -248,6 +248,7 @@ impl Inbox {
 
     /// Fences all earlier writes.
     async fn open_producer(&self) -> Result<ProducerState, Failure> {
+        self.job.host.check_leadership()?;
         let name = self.job.document.position_name(self.job.generation);
         let opening = self
             .job
@@ -269,6 +270,7 @@ impl Inbox {
 }
 
 /// Senders discard a request after a client error, and this failure is not the request's fault.
-fn retryable(error: Failure) -> Failure {
+/// The text of the result, which can name the server's settings, is hidden from senders.
+pub(in crate::connector) fn retryable(error: Failure) -> Failure {
     Failure::local(ErrorKind::Unavailable, error.to_message())
 }

@@ -8,6 +8,6 @@ mod receiver;
 mod recent;
 
 pub use self::inbox::Inbox;
-pub(super) use self::receiver::Receiver;
 pub use self::receiver::{InboundRequest, MappingProposal};
 pub use self::recent::{RecentRequest, RecentRequests, RequestOutcome};
+pub(super) use self::{inbox::retryable, receiver::Receiver};

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use tagma_client::Failure;
 use tagma_core::{
-    ErrorKind, Message, ToMessage,
+    Message,
     business_event::BusinessEvent,
     message,
     schema::{ColumnType, Name, TableKind, TableSchema},
@@ -19,7 +19,7 @@ use crate::connector::{
     ConnectorDocument, ConnectorEnvironment, ConnectorJob, InboundRequest, MappingProposal,
     RunRequest,
     environment::{invalid_setting, secret},
-    inbound::Receiver,
+    inbound::{Receiver, retryable},
     kind::{
         ConnectorKind, SettingInfo,
         SettingType::{self, Choice, Flag, List, Secret, Text},
@@ -225,11 +225,6 @@ impl Source for WebhookSource {
     }
 }
 
-/// The sender must neither read about the server's settings nor discard its request.
-fn not_ready(error: Failure) -> Failure {
-    Failure::local(ErrorKind::Unavailable, error.to_message())
-}
-
 impl Receiver for WebhookSource {
     fn is_ping(&self, request: &InboundRequest) -> bool {
         let start = self.defaults().and_then(|preset| preset.ping.as_deref());
@@ -242,7 +237,7 @@ impl Receiver for WebhookSource {
         request: &InboundRequest,
         environment: &dyn ConnectorEnvironment,
     ) -> Result<(), Failure> {
-        let secret = self.read_secret(environment).map_err(not_ready)?;
+        let secret = self.read_secret(environment).map_err(retryable)?;
         let known = self
             .defaults()
             .and_then(|one| one.signature_header.as_deref());
@@ -267,7 +262,7 @@ impl Receiver for WebhookSource {
         zone: Zone,
     ) -> Result<Vec<String>, Failure> {
         // The table can have changed since the connector was saved.
-        self.check_table(table).map_err(not_ready)?;
+        self.check_table(table).map_err(retryable)?;
         rows::convert(self, request, table, zone)
     }
 
