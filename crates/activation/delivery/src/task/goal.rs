@@ -2,25 +2,19 @@
 //!
 //! This is derived at each read and not stored, so the task opens again if the order is cancelled.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use futures::TryStreamExt;
 use tagma_core::OneId;
 
-use super::Task;
+use super::{Task, owner::open_tasks_by};
 use crate::{Engine, Result, campaign::state::Run, reason};
 
 impl Engine {
     /// Completes the open tasks whose person has a row of the goal since the assignment. `tasks`
     /// have current OneIDs. If a goal cannot be read, its tasks stay open.
     pub(super) async fn close_converted(&self, tasks: &mut [Task]) {
-        let mut campaigns: BTreeMap<String, Vec<&mut Task>> = BTreeMap::new();
-        for task in tasks.iter_mut().filter(|task| task.completed.is_none()) {
-            campaigns
-                .entry(task.campaign.clone())
-                .or_default()
-                .push(task);
-        }
+        let campaigns = open_tasks_by(tasks, |task| Some(task.campaign.clone()));
         for (campaign, tasks) in campaigns {
             if let Err(error) = self.close_in_campaign(&campaign, tasks).await {
                 tracing::warn!(campaign, %error, "cannot check the goal for open tasks");

@@ -3,6 +3,7 @@
 mod erase;
 mod goal;
 mod model;
+mod owner;
 mod phone;
 mod service;
 mod template;

@@ -3,15 +3,28 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{OneId, outbound::DeliveryPurpose};
+use tagma_core::{OneId, Value, outbound::DeliveryPurpose};
 
-use crate::{Author, campaign::journal::JournalItem};
+use crate::{
+    Author,
+    campaign::{TaskSpec, journal::JournalItem},
+};
 
 /// The outcomes with which a task can be completed.
 pub const TASK_OUTCOMES: [&str; 5] = ["reached", "booked", "no_answer", "declined", "dismissed"];
 
 /// Marks a stored assignee as a store. No user name can begin with it.
-pub(super) const STORE_PREFIX: &str = "store:";
+const STORE_PREFIX: &str = "store:";
+
+/// [`Task::assignee`] for a value of a step's assignee tag.
+pub(super) fn stored_assignee(spec: &TaskSpec, value: &Value) -> String {
+    let name = Some(value).filter(|value| !value.is_null());
+    let mut assignee = name.map(Value::to_text).unwrap_or_default();
+    if spec.for_store && !assignee.is_empty() {
+        assignee.insert_str(0, STORE_PREFIX);
+    }
+    assignee
+}
 
 /// A follow-up with one person. Stored without field names: only add fields at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +40,7 @@ pub struct Task {
     /// The person to contact.
     pub oneid: OneId,
     /// A user name or a store, as stored: see [`Self::assignee_name`]. Empty if the person has no
-    /// value for the assignee tag.
+    /// value for the assignee tag. While the task is open, reads replace it with the current one.
     pub assignee: String,
     /// Why the person should be contacted.
     pub reason: String,
@@ -104,8 +117,7 @@ impl TaskViewer {
             "" => self.sees_all || self.has_scope || self.is_own(task) || task.assignee.is_empty(),
             assignee => task.assignee_name() == assignee,
         };
-        // The goal may have completed a task that is stored as open.
-        is_wanted && (query.completed || task.completed.is_none()) && self.is_assigned(task)
+        is_wanted && self.is_assigned(task)
     }
 
     fn is_of_user(&self, task: &Task) -> bool {

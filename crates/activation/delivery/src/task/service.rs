@@ -1,6 +1,6 @@
 //! Adding, listing and completing tasks. The ID `RUN-N` is item N of the record `tasks/RUN`.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, slice::from_mut};
 
 use tagma_core::{Message, OneId, catalog::RecordChange, message};
 
@@ -52,7 +52,11 @@ impl Engine {
     /// The tasks that `viewer` may see, with the current OneIDs of their people.
     #[tagma_macros::boxed]
     pub async fn list_tasks(&self, viewer: &TaskViewer, query: &TaskQuery) -> Result<TaskList> {
-        let matches = |task: &&Task| !is_placeholder(task.oneid) && viewer.lists(task, query);
+        // A task that is stored as open may have another assignee now, or have reached the goal.
+        let matches = |task: &&Task| {
+            !is_placeholder(task.oneid)
+                && (task.completed.is_none() || query.completed && viewer.lists(task, query))
+        };
         let mut journals = self.campaigns.tasks.lock().await;
         let records = self.host.records(TASKS_PREFIX);
         journals.retain(|key, _| records.iter().any(|record| record.0 == *key));
@@ -81,6 +85,8 @@ impl Engine {
             .filter_map(|(task, oneid)| oneid.map(|oneid| Task { oneid, ..task }));
         let mut tasks = Vec::from_iter(visible);
         tasks.retain(|task| query.oneid.is_none_or(|oneid| oneid == task.oneid));
+        self.reassign(viewer, &mut tasks).await?;
+        tasks.retain(|task| viewer.lists(task, query));
         self.close_converted(&mut tasks).await;
         tasks.retain(|task| task.completed.is_some() == query.completed);
         tasks.sort_by_key(|task| {
@@ -109,9 +115,8 @@ impl Engine {
         let task = journal.items().get(index).cloned();
         drop(journals);
         let task = task.ok_or_else(|| missing(id))?;
-        let oneid = self.visible_person(viewer, &task).await?;
-        let mut task = Task { oneid, ..task };
-        self.close_converted(std::slice::from_mut(&mut task)).await;
+        let mut task = self.current_task(viewer, task).await?;
+        self.close_converted(from_mut(&mut task)).await;
         Ok(task)
     }
 
@@ -149,7 +154,9 @@ impl Engine {
         journal.load(&*self.host, Some(&record)).await?;
         let task = journal.items().get(index).cloned();
         let mut task = task.ok_or_else(|| missing(id))?;
-        let oneid = self.visible_person(viewer, &task).await?;
+        let current = self.current_task(viewer, task.clone()).await?;
+        let oneid = current.oneid;
+        task.assignee = current.assignee;
         if task.completed.is_none() {
             let now = self.host.now();
             task.completed = Some(now);
@@ -176,13 +183,15 @@ impl Engine {
         Ok(Task { oneid, ..task })
     }
 
-    /// The current OneID of a task's person. A task that `viewer` may not see is not found.
-    async fn visible_person(&self, viewer: &TaskViewer, task: &Task) -> Result<OneId> {
-        if !viewer.is_assigned(task) {
+    /// The task with its current OneID and assignee. A task that `viewer` may not see is not found.
+    async fn current_task(&self, viewer: &TaskViewer, mut task: Task) -> Result<Task> {
+        let oneid = self.task_people(viewer, &[task.oneid]).await?.pop();
+        task.oneid = oneid.flatten().ok_or_else(|| missing(&task.id))?;
+        self.reassign(viewer, from_mut(&mut task)).await?;
+        if !viewer.is_assigned(&task) {
             return Err(missing(&task.id));
         }
-        let oneid = self.task_people(viewer, &[task.oneid]).await?.pop();
-        oneid.flatten().ok_or_else(|| missing(&task.id))
+        Ok(task)
     }
 
     /// The current OneIDs of `people`. `None`: deleted, or outside the viewer's row scope.

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use tagma_channels::{ContentTemplate, EventProperties, kind};
 use tagma_core::{OneId, Value, catalog::Purpose, message, time::Zone};
 
-use super::Task;
+use super::{Task, model::stored_assignee};
 use crate::{
     Error, Host, Person, Result,
     campaign::{TaskSpec, state::Run},
@@ -157,17 +157,14 @@ impl TaskTemplate {
         event: &[(String, Value)],
         refuses: bool,
     ) -> Task {
-        let [mut assignee, reason, text] = self.texts(&person.values, event, refuses);
-        if self.spec.for_store && !assignee.is_empty() {
-            assignee.insert_str(0, super::model::STORE_PREFIX);
-        }
+        let [_, reason, text] = self.texts(&person.values, event, refuses);
         Task {
             id: String::new(),
             campaign: run.spec.name.clone(),
             step: Some(step as u32 + 1),
             simulated: run.simulated,
             oneid: person.oneid,
-            assignee,
+            assignee: stored_assignee(&self.spec, &person.values[0]),
             reason,
             text,
             created: now,

@@ -78,7 +78,8 @@ async fn staff_see_their_own_and_their_stores_tasks_by_due_time() {
     );
     assert_eq!(
         people(&list(&cluster, "amy", TaskQuery::default()).await),
-        [0]
+        [0, 4],
+        "4 is outside the row scope of bo"
     );
     assert_eq!(
         people(&list(&cluster, "bo", TaskQuery::default()).await),
@@ -138,6 +139,34 @@ async fn staff_see_their_own_and_their_stores_tasks_by_due_time() {
         ..TaskQuery::default()
     };
     assert_eq!(list(&cluster, "bo", completed).await, [done]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn open_tasks_follow_the_owner_and_completed_ones_stay() {
+    let cluster = cluster_with_tasks().await;
+    let listed = async |name| list(&cluster, name, TaskQuery::default()).await;
+    let engine = cluster.engine();
+    let bo = viewer("bo");
+    let id = listed("amy").await.remove(0).id;
+    for number in [0, 3] {
+        cluster.people().set_text(number, "owner", "bo");
+    }
+    assert_eq!(people(&listed("amy").await), [3, 4], "bo cannot do these");
+    assert!(engine.task(&viewer("amy"), &id).await.is_err());
+    assert_eq!(people(&listed("bo").await), [2, 0, 1]);
+    engine.complete_task(&bo, &id, "reached", "").await.unwrap();
+    for number in [0, 1] {
+        cluster.people().set_text(number, "owner", "amy");
+    }
+    assert_eq!(engine.task(&bo, &id).await.unwrap().assignee, "bo");
+    assert_eq!(people(&listed("bo").await), [2]);
+
+    cluster.people().disabled.insert("amy".to_owned());
+    assert_eq!(people(&listed("bo").await), [2, 1], "amy has left");
+    cluster.people().disabled.clear();
+    let transferred = "store = 'south'".to_owned();
+    cluster.people().scopes.insert("amy".into(), transferred);
+    assert_eq!(people(&listed("bo").await), [2, 1]);
 }
 
 #[tokio::test(start_paused = true)]
