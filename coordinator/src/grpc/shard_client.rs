@@ -179,6 +179,7 @@ impl ShardCalls for ShardClients {
             read: Some(self.to_read(call.read)),
             with_slots: call.with_slots,
             identifiers: call.identifiers,
+            member_lists: call.member_lists.into_iter().collect(),
             identifier_suffix: call.identifier_suffix,
             packed: call.packed,
             after_oneid: call.after.map_or(0, OneId::get),

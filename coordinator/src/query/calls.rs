@@ -60,6 +60,8 @@ pub(crate) struct MembersCall {
     pub(crate) with_slots: Vec<u32>,
     /// Identifier types to return.
     pub(crate) identifiers: Vec<String>,
+    /// The tables that decide which of a person's identifiers comes first, with their time columns.
+    pub(crate) member_lists: Vec<(String, String)>,
     /// If this is not empty, the worker may omit people who have no identifier that ends with it.
     pub(crate) identifier_suffix: String,
     /// Whether the worker may send OneIDs in the packed encoding, which only `people_of` decodes.

@@ -24,7 +24,7 @@ use crate::{
 /// Chooses among the holders of shards.
 #[derive(Clone)]
 pub(super) struct Holders {
-    raft: RaftNode,
+    pub(super) raft: RaftNode,
     pub(super) served: Arc<Served>,
 }
 

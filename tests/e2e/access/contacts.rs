@@ -268,6 +268,19 @@ async fn only_the_assignee_reveals_a_number(store: &Store, bo: &Session) -> Resu
     ask(admin, &format!("consent set texts opted_in {}", phone(1)))?;
     let expected = ["1 available", "3 opted_out", "6 available"];
     assert_eq!(states(&amy)?, expected);
+
+    // The member list decides the number, whatever a receipt says later.
+    let till = "{table: till, kind: keyed, key: [id], identifiers: {card: card, phone: mobile}, \
+                columns: {id: text}}";
+    store.apply(till)?;
+    let receipt = "card,mobile,id\n1000006,13700000006,a\n";
+    store.load("till", "till.csv", receipt)?;
+    assert_eq!(ask(&amy, &call("6"))?["phone"], "+8613900001006");
+    for number in ["13600000006", "13900001006"] {
+        let rows = format!("card,mobile\n1000006,{number}\n");
+        store.load("members", "new.csv", &rows)?;
+        assert_eq!(ask(&amy, &call("6"))?["phone"], format!("+86{number}"));
+    }
     Ok(())
 }
 

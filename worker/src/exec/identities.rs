@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use arrow::array::{Array, RecordBatch, UInt32Array};
 use arrow::compute::take_record_batch;
+use tagma_core::groups::{Mark, marks_of};
 use tagma_core::id::RowSeq;
 use tagma_core::journal::IDENTITIES;
 use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
-use tagma_sql::columns::{numbers, texts};
+use tagma_sql::columns::{Ids, numbers, texts};
 use tagma_sql::run::{BlockReader, SectionFile};
 use tagma_sql::tables::Departed;
 use tokio::task::yield_now;
@@ -21,11 +22,12 @@ use super::snapshot::Snapshot;
 use super::stored_rows::Error;
 
 /// The columns that are read.
-const COLUMNS: [&str; 7] = [
+const COLUMNS: [&str; 8] = [
     "oneid",
     "_seq",
     "_from",
     "_origin",
+    "_ids",
     "type",
     "value",
     "source_row",
@@ -37,6 +39,8 @@ pub(super) struct Identifier {
     pub(super) oneid: i64,
     pub(super) kind: String,
     pub(super) value: String,
+    /// What stands for it in the rows that name it. `None`: it was stored before rows had marks.
+    pub(super) mark: Option<Mark>,
     seq: i64,
     /// Whether this row records that an operator unbound the identifier from the person.
     is_unbound: bool,
@@ -225,6 +229,7 @@ fn add_rows(
     let from = numbers(batch, "_from")?;
     let (kind, value) = (texts(batch, "type")?, texts(batch, "value")?);
     let source_row = batch.column_by_name("source_row");
+    let ids = Ids::of(batch);
     let end = RowSeq::end_of(index).0;
     let visible = |row: &usize| {
         let from_later = from.is_valid(*row) && from.value(*row) > index.0.cast_signed();
@@ -234,6 +239,7 @@ fn add_rows(
         oneid: oneid.value(row),
         kind: kind.value(row).to_owned(),
         value: value.value(row).to_owned(),
+        mark: ids.row(row).and_then(|ids| marks_of(ids).next()),
         seq: seq.value(row),
         is_unbound: source_row.is_some_and(|source_row| source_row.is_null(row)),
     }));

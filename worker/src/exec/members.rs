@@ -1,12 +1,12 @@
 //! Members of a segment in OneID order, with tags and identifiers, in batches.
 //!
 //! Owns the columns of a batch: `oneid` Int64, a column per tag, and a list of strings per
-//! identifier type, newest first. OneIDs without other columns can also be sent in a packed
-//! encoding. The next batch is computed while the previous one is sent.
+//! identifier type, the current one first. OneIDs without other columns can also be sent in a
+//! packed encoding. The next batch is computed while the previous one is sent.
 
 mod oneids;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use arrow::array::{
@@ -30,6 +30,7 @@ use self::oneids::{PACKED_BATCH_PEOPLE, oneid_batches};
 use super::error::{Error, Result};
 use super::few_people::FewPeople;
 use super::identities::{Identifier, IdentityReader, people_with_suffix};
+use super::member_lists::MemberLists;
 use super::pool::Pool;
 use super::section_cursor::Wanted;
 use super::snapshot::Snapshot;
@@ -62,6 +63,8 @@ pub struct MembersOf {
     pub slots: Vec<usize>,
     /// The identifier types whose values are included.
     pub identifiers: Vec<String>,
+    /// The tables that decide which of a person's values comes first, with their time columns.
+    pub member_lists: BTreeMap<String, String>,
     /// If this is not empty, people who have no identifier that ends with it may be omitted.
     pub identifier_suffix: String,
     /// Only people after this one.
@@ -96,7 +99,7 @@ struct Sending {
     slice_people: usize,
     tags: TagReaders,
     identifier_types: Arc<[String]>,
-    identities: Option<IdentityReader>,
+    identities: Option<(IdentityReader, Arc<MemberLists>)>,
 }
 
 /// Evaluates the plan's one predicate over one shard, then sends its members, at least one batch.
@@ -161,7 +164,12 @@ pub async fn members(
     if !sending.identifier_types.is_empty() {
         let (snapshot, blocks) = (target.snapshot(), sending.threads.sql().reader());
         let reader = open_identities(snapshot, blocks, &sending.sets, sending.next).await?;
-        sending.identities = Some(reader);
+        let lists = MemberLists {
+            tables: of.member_lists,
+            snapshot: snapshot.clone(),
+            blocks: blocks.clone(),
+        };
+        sending.identities = Some((reader, Arc::new(lists)));
     }
     let ordinals = sending.next_ordinals();
     let batches = stream::try_unfold(Some(sending.spawn(ordinals)), |task| async move {
@@ -288,10 +296,11 @@ impl Sending {
         let oneids = ordinals.iter().map(|ordinal| base | i64::from(*ordinal));
         let oneids = Int64Array::from(oneids.collect::<Vec<i64>>());
         columns.insert(0, Arc::new(oneids.clone()));
-        if let Some(reader) = self.identities.take() {
-            let read = identifier_columns(reader, Arc::clone(&self.identifier_types), oneids);
+        if let Some((reader, member_lists)) = self.identities.take() {
+            let types = Arc::clone(&self.identifier_types);
+            let read = identifier_columns(reader, Arc::clone(&member_lists), types, oneids);
             let (lists, reader) = self.threads.run(read).await??;
-            self.identities = Some(reader);
+            self.identities = Some((reader, member_lists));
             columns.extend(lists);
         }
         encoded(&RecordBatch::try_new(Arc::clone(&self.schema), columns)?)
@@ -347,11 +356,14 @@ fn tag_columns(tags: &TagReaders, schema: &Schema, ordinals: &[u32]) -> Result<V
 /// One list column per identifier type, and the reader for the next batch.
 async fn identifier_columns(
     mut reader: IdentityReader,
+    member_lists: Arc<MemberLists>,
     types: Arc<[String]>,
     oneids: Int64Array,
 ) -> Result<(Vec<ArrayRef>, IdentityReader)> {
     let oneids: &[i64] = oneids.values();
-    let identifiers = reader.read(oneids).await?;
+    let mut identifiers = reader.read(oneids).await?;
+    identifiers.retain(|one| types.contains(&one.kind));
+    member_lists.put_current_first(&mut identifiers).await?;
     let column = |kind: &String| identifier_column(oneids, kind, &identifiers);
     Ok((types.iter().map(column).collect(), reader))
 }

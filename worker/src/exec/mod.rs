@@ -13,6 +13,7 @@ mod identities;
 mod keep_last;
 mod key_scan;
 mod live;
+mod member_lists;
 mod members;
 mod models;
 mod moving;

@@ -1,4 +1,6 @@
-//! Shared by the readers of stored rows: the visibility filter and the error type.
+//! Shared by the readers of stored rows: the visibility filter, a scan and the error type.
+
+use std::sync::Arc;
 
 use arrow::array::{Array, BooleanArray, RecordBatch};
 use arrow::buffer::BooleanBuffer;
@@ -9,8 +11,12 @@ use tagma_core::journal::is_about_people;
 use tagma_core::schema::HIDDEN_COLUMNS;
 use tagma_core::{ErrorKind, LogIndex};
 use tagma_sql::columns::numbers;
+use tagma_sql::run::{BlockReader, SectionFile};
+use tokio::task::yield_now;
 
-use super::section_cursor;
+use super::few_people::FewPeople;
+use super::section_cursor::{self, Cursor, Wanted};
+use super::snapshot::Snapshot;
 use crate::shard::ShardState;
 
 /// Why stored rows cannot be read.
@@ -32,6 +38,45 @@ impl Error {
             Self::Rows(_) => ErrorKind::Corrupt,
         }
     }
+}
+
+/// Calls `visit` with the visible rows of `people` in a table: the hidden columns, and `column` if
+/// the rows have it.
+pub(super) async fn visit_rows(
+    snapshot: &Snapshot,
+    blocks: &BlockReader,
+    name: &str,
+    column: &str,
+    people: &Arc<FewPeople>,
+    mut visit: impl FnMut(&RecordBatch) -> Result<(), ArrowError>,
+) -> Result<(), Error> {
+    let Snapshot { state, index, .. } = snapshot;
+    let table = state.tables.get(name).cloned().unwrap_or_default();
+    let [oneid, seq, from, origin, ids] = HIDDEN_COLUMNS;
+    let columns = [oneid, seq, from, origin, ids, column];
+    for hot in table.hot.iter().filter(|hot| hot.index <= *index) {
+        for batch in &hot.batches {
+            if let Some(theirs) = people.rows_in(&project(batch, &columns)?)? {
+                visit(&there(state, name, theirs, *index)?)?;
+            }
+        }
+    }
+    let wanted = Wanted::These(people);
+    for run in &table.runs {
+        for (number, section) in run.sections.iter().enumerate() {
+            if !wanted.any_within(section.oneid.min, section.oneid.max) {
+                continue;
+            }
+            let file = SectionFile::new(blocks.clone(), Arc::clone(run), number);
+            let mut rows = Cursor::open_columns(file, wanted, Some(&columns)).await?;
+            while let Some(batch) = rows.next().await? {
+                visit(&there(state, name, batch, *index)?)?;
+                // Cached blocks never make the task wait, and queries need these threads too.
+                yield_now().await;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The rows of a stored batch of `table` that are visible at `index`: they have arrived or moved

@@ -23,8 +23,7 @@ use super::error::Result;
 use super::few_people::FewPeople;
 use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
-use super::stored_rows::{self, project, there};
-use crate::shard::TableState;
+use super::stored_rows::{self, project, there, visit_rows};
 
 /// The bounds of the number of people that one call examines. A call decodes at least one page of
 /// every section, so small calls decode the same pages many times.
@@ -98,17 +97,13 @@ pub async fn unsettled(
     found.merged = merged;
     let mut seen = Seen::of(&living);
     let snapshot = &seen.those.narrow(snapshot);
-    if let Some(identities) = snapshot.state.tables.get(IDENTITIES) {
-        seen.look(snapshot, blocks, (IDENTITIES, &**identities))
-            .await?;
-    }
+    seen.look(snapshot, blocks, IDENTITIES).await?;
     // Such a person is reported without reading their other rows: those rarely name an identifier
     // from the load, and the leader reads them anyway.
     found.people = seen.take(|person| person.has_identifier_from(undone));
-    for (name, table) in &snapshot.state.tables {
+    for name in snapshot.state.tables.keys() {
         if ![IDENTITIES, MERGES].contains(&name.as_str()) {
-            seen.look(snapshot, blocks, (name.as_str(), &**table))
-                .await?;
+            seen.look(snapshot, blocks, name.as_str()).await?;
         }
     }
     let divided = seen.take(|person| !person.holds_together());
@@ -278,46 +273,17 @@ impl Seen {
         &mut self,
         snapshot: &Snapshot,
         blocks: &BlockReader,
-        (name, table): (&str, &TableState),
+        name: &str,
     ) -> Result<(), stored_rows::Error> {
-        let [oneid, seq, from, origin, ids] = HIDDEN_COLUMNS;
-        let columns = [oneid, seq, from, origin, ids, SOURCE_ROW];
-        for hot in table.hot.iter().filter(|hot| hot.index <= snapshot.index) {
-            for batch in &hot.batches {
-                if let Some(theirs) = self.those.rows_in(&project(batch, &columns)?)? {
-                    self.add(snapshot, name, theirs)?;
-                }
-            }
-        }
         let those = Arc::clone(&self.those);
-        let wanted = Wanted::These(&those);
-        for run in &table.runs {
-            for (number, section) in run.sections.iter().enumerate() {
-                if !wanted.any_within(section.oneid.min, section.oneid.max) {
-                    continue;
-                }
-                let file = SectionFile::new(blocks.clone(), Arc::clone(run), number);
-                let mut rows = Cursor::open_columns(file, wanted, Some(&columns)).await?;
-                while let Some(batch) = rows.next().await? {
-                    self.add(snapshot, name, batch)?;
-                    // Cached blocks never make the task wait, and queries need these threads too.
-                    yield_now().await;
-                }
-            }
-        }
-        Ok(())
+        let add = |batch: &RecordBatch| self.add(name, batch);
+        visit_rows(snapshot, blocks, name, SOURCE_ROW, &those, add).await
     }
 
-    fn add(
-        &mut self,
-        snapshot: &Snapshot,
-        name: &str,
-        batch: RecordBatch,
-    ) -> Result<(), ArrowError> {
-        let batch = there(&snapshot.state, name, batch, snapshot.index)?;
+    fn add(&mut self, name: &str, batch: &RecordBatch) -> Result<(), ArrowError> {
         let [oneid, seq, ..] = HIDDEN_COLUMNS;
-        let (oneids, seqs) = (numbers(&batch, oneid)?, numbers(&batch, seq)?);
-        let (ids, told_by) = (Ids::of(&batch), batch.column_by_name(SOURCE_ROW));
+        let (oneids, seqs) = (numbers(batch, oneid)?, numbers(batch, seq)?);
+        let (ids, told_by) = (Ids::of(batch), batch.column_by_name(SOURCE_ROW));
         for (row, place) in self.those.positions(oneids.values()).enumerate() {
             let Some(place) = place else {
                 continue;

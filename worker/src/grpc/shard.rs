@@ -111,6 +111,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
                 .map(|slot| slot as usize)
                 .collect(),
             identifiers: request.identifiers,
+            member_lists: request.member_lists.into_iter().collect(),
             identifier_suffix: request.identifier_suffix,
             packed: request.packed,
             after: match request.after_oneid {

@@ -5,7 +5,8 @@
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use tagma_core::{OneId, ShardId};
+use tagma_core::schema::{Name, TableKind, TableSchema};
+use tagma_core::{LogIndex, OneId, ShardId};
 
 use super::{Question, Router, may_move};
 use crate::{
@@ -55,29 +56,52 @@ impl Router {
         after: Option<OneId>,
         suffix: String,
     ) -> MemberParts {
-        let call = MembersCall {
-            read: question.to(Vec::new()),
-            with_slots,
-            identifiers,
-            identifier_suffix: suffix,
-            packed: false,
-            after,
-        };
+        let mut call = self.members_call(&question, with_slots, identifiers, after);
+        call.identifier_suffix = suffix;
         self.members_of_all_shards(question, call)
     }
 
     /// As [`Router::members`] without tags and identifiers, but workers may use the packed encoding
     /// of OneIDs.
     pub(crate) fn packed_members(&self, question: Question, after: Option<OneId>) -> MemberParts {
-        let call = MembersCall {
-            read: question.to(Vec::new()),
-            with_slots: Vec::new(),
-            identifiers: Vec::new(),
-            identifier_suffix: String::new(),
-            packed: true,
-            after,
-        };
+        let mut call = self.members_call(&question, Vec::new(), Vec::new(), after);
+        call.packed = true;
         self.members_of_all_shards(question, call)
+    }
+
+    fn members_call(
+        &self,
+        question: &Question,
+        with_slots: Vec<u32>,
+        identifiers: Vec<String>,
+        after: Option<OneId>,
+    ) -> MembersCall {
+        MembersCall {
+            read: question.to(Vec::new()),
+            with_slots,
+            member_lists: self.member_lists(&identifiers, question.index),
+            identifiers,
+            identifier_suffix: String::new(),
+            packed: false,
+            after,
+        }
+    }
+
+    /// The member lists that have one of `types`: the `attributes` tables with a `unique`
+    /// identifier, such as a member number, or all of them if none has one.
+    fn member_lists(&self, types: &[String], index: LogIndex) -> Vec<(String, String)> {
+        let catalog = self.holders.raft.catalog();
+        let tables = catalog.tables.values().filter_map(|table| table.at(index));
+        let mut lists = Vec::from_iter(tables.filter(|table| table.kind == TableKind::Attributes));
+        let is_unique = |name: &Name| catalog.identifiers.get(name).is_some_and(|one| one.unique);
+        let has_unique = |list: &TableSchema| list.identifiers.iter().any(|id| is_unique(&id.0));
+        if lists.iter().any(|list| has_unique(list)) {
+            lists.retain(|list| has_unique(list));
+        }
+        let is_wanted = |name: &Name| types.iter().any(|one| one == name.as_str());
+        lists.retain(|list| list.identifiers.iter().any(|(name, _)| is_wanted(name)));
+        let time = |list: &TableSchema| list.time.as_ref().map_or("", Name::as_str).to_owned();
+        Vec::from_iter(lists.iter().map(|list| (list.name.to_string(), time(list))))
     }
 
     fn members_of_all_shards(&self, question: Question, call: MembersCall) -> MemberParts {
@@ -105,14 +129,8 @@ impl Router {
     ) -> MemberParts {
         let shard = first.shard();
         let before = first.ordinal().checked_sub(1);
-        let call = MembersCall {
-            read: question.to(Vec::new()),
-            with_slots,
-            identifiers,
-            identifier_suffix: String::new(),
-            packed: false,
-            after: before.map(|ordinal| OneId::new(shard, ordinal)),
-        };
+        let after = before.map(|ordinal| OneId::new(shard, ordinal));
+        let call = self.members_call(&question, with_slots, identifiers, after);
         Reading::new(self.clone(), shard, question, call).stream()
     }
 }

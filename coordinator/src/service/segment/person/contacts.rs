@@ -29,7 +29,7 @@ pub(in crate::service) struct ContactSources {
 pub(in crate::service) struct Contact {
     pub(in crate::service) oneid: OneId,
     pub(in crate::service) name: Option<String>,
-    /// The unmasked phone numbers, by the priority of their types and then newest first.
+    /// The unmasked phone numbers, by the priority of their types, the current one first.
     pub(in crate::service) phones: Vec<String>,
     /// The values of the tags that were read after the name tags.
     pub(super) values: Vec<Value>,

@@ -38,7 +38,7 @@ use crate::{
 ///     tagma members "city = '上海'" --out - --identifiers phone | head
 ///
 /// People are written in OneID order. In CSV, an empty field means no value, and multiple
-/// identifiers of one type are joined by `;`, latest first. The file appears only when it is
+/// identifiers of one type are joined by `;`, current first. The file appears only when it is
 /// complete. An interrupted stream resumes automatically. To resume manually, use --after with the
 /// --at and --as-of of the first part.
 #[derive(Debug, clap::Args)]
