@@ -114,6 +114,8 @@ fn nested_types(server: &Server) -> Result<()> {
     client.fails_with(&["sql", &most_tea], "has no type")?;
     assert_eq!(client.rows(&words)?, json!([{"v": null}]));
     assert_eq!(client.rows(&cast)?, json!([{"v": 9}]));
+    let joined = spark("max(concat_ws('-', items))");
+    assert_eq!(client.rows(&joined)?, json!([{"v": ""}]));
 
     // The second file's struct has another field.
     for field in ["qty", "price"] {

@@ -210,6 +210,12 @@ impl<'a> ScriptRunner<'a> {
             return Ok(Ok(parse(&output.stdout)?));
         }
         let mut failure = json!({"exit": output.status.code(), "stderr": parse(&output.stderr)?});
+        // Releases gave a live tag's current values for a past day. Now that day needs a run.
+        let message = failure["stderr"]["error"]["message"].as_str().unwrap_or("");
+        if let Some((_, run)) = message.split_once("compute them with `tagma ") {
+            self.server.client().run(run.trim_end_matches('`'))?;
+            return self.tagma(arguments, Stdio::null());
+        }
         if !output.stdout.is_empty() {
             failure["stdout"] = parse(&output.stdout)?;
         }

@@ -106,6 +106,7 @@ fn who_has_no_new_value_keeps_the_last_one_where_that_is_asked_for() -> Result<(
     let tag = "
 tag: last_week
 kind: int
+refresh: manual
 on_missing: keep_last
 sql: |
   SELECT oneid, CAST(sum(amount) AS BIGINT) AS value FROM orders

@@ -40,9 +40,7 @@ impl tagma_insight::Host for NodeHost {
             ..ReadRequest::default()
         };
         let mut snapshot = NodeSnapshot::open(&context, &read).await?;
-        if as_of.is_some() {
-            snapshot.point.limit_to_past_day(&context).await;
-        }
+        snapshot.point.limit_to_past_day(&context, &read).await;
         Ok(snapshot)
     }
 }

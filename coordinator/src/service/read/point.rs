@@ -113,46 +113,41 @@ impl ReadPoint {
         let mut point = Self::at(context, &view, (index, as_of), zone);
         point.without_identifiers = context.view_without_identifiers(&view).await;
         point.is_present = read.index.is_none();
-        if read.as_of.is_some() {
-            point.select_day(context).await;
+        if let Some(day) = read.as_of.and_then(|_| point.past_day(true)) {
+            point.select_day(context, day).await;
         }
         Ok(point.in_zone(read.zone.as_deref().unwrap_or(zone).to_owned()))
     }
 
-    /// Reads the tag versions of the day of `as_of`, if that day had ended at the index. The clock
-    /// alone must not decide that, or a repeated read would get another result after midnight.
-    async fn select_day(&mut self, context: &Context) {
+    /// The day of `as_of`, if it has ended. With `at_index`, it must have ended at the index, so
+    /// that a repeated read does not get another result after midnight.
+    fn past_day(&self, at_index: bool) -> Option<PastDay> {
         let now = AsOf(now_micros());
-        let now = self
-            .whole
-            .commit_time(self.index)
-            .map_or(now, |time| time.min(now));
-        let Some(day) = self.whole.past_day(self.as_of, now) else {
-            return;
+        let committed = self.whole.commit_time(self.index).filter(|_| at_index);
+        let now = committed.map_or(now, |time| time.min(now));
+        self.whole.past_day(self.as_of, now)
+    }
+
+    /// If `read` asks for a past day, reads only what a run for that time reads, and returns true.
+    pub(in crate::service) async fn limit_to_past_day(
+        &mut self,
+        context: &Context,
+        read: &ReadRequest,
+    ) -> bool {
+        let Some(day) = read.as_of.and_then(|_| self.past_day(read.index.is_some())) else {
+            return false;
         };
-        let mut versions = versions_on(context, &self.whole, self.index, day).await;
-        // A live tag has its own clock, and follows the rows unless it has run for that very day.
-        versions.retain(|(tag, version)| {
-            let newest = self.whole.newest_version(tag.as_str(), self.index);
-            newest.is_none_or(|newest| !newest.definition.live)
-                || matches!(version, DayVersion::Kept(kept) if kept.as_of >= day.start)
-        });
-        self.select_versions(&versions);
+        self.select_day(context, day).await;
+        Arc::make_mut(&mut self.catalog).limit_rows(Some(self.as_of));
+        true
     }
 
-    /// If `as_of` is on a past day, reads only what a run for that time reads.
-    pub(in crate::service) async fn limit_to_past_day(&mut self, context: &Context) {
-        if let Some(day) = self.whole.past_day(self.as_of, AsOf(now_micros())) {
-            let versions = versions_on(context, &self.whole, self.index, day).await;
-            self.select_versions(&versions);
-            Arc::make_mut(&mut self.catalog).limit_rows(Some(self.as_of));
-        }
-    }
-
-    fn select_versions(&mut self, versions: &[(Name, DayVersion)]) {
+    /// Reads the tag versions of `day` in place of the newest ones.
+    async fn select_day(&mut self, context: &Context, day: PastDay) {
+        let versions = versions_on(context, &self.whole, self.index, day).await;
         if !versions.is_empty() {
-            Arc::make_mut(&mut self.whole).select_versions(versions);
-            Arc::make_mut(&mut self.catalog).select_versions(versions);
+            Arc::make_mut(&mut self.whole).select_versions(&versions);
+            Arc::make_mut(&mut self.catalog).select_versions(&versions);
             self.is_present = false;
         }
     }

@@ -340,7 +340,7 @@ fn rejected(error: guard::Error) -> Error {
 }
 
 /// The tags that a query names, or all if it selects every column of `people`.
-fn tags_in(point: &ReadPoint, summary: &SqlSummary) -> Vec<Name> {
+pub(in crate::service) fn tags_in(point: &ReadPoint, summary: &SqlSummary) -> Vec<Name> {
     let reads_all = summary.reads_unnamed_columns && summary.may_read(PEOPLE);
     let tags = point.catalog.tag_names_at(point.index).into_iter();
     Vec::from_iter(

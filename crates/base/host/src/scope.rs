@@ -91,7 +91,9 @@ impl Scope for CatalogScope<'_> {
 
     fn tag_version(&self, newest: &TagSlot, choice: VersionChoice) -> VersionLookup {
         let tag = self.catalog.tags.get(&newest.name);
-        let numbered = |number| tag?.numbered(number, self.index);
+        // The version of a past day can have a number that no stored one has.
+        let read = |number| tag?.read_at(self.index).filter(|one| one.version == number);
+        let numbered = |number| tag?.numbered(number, self.index).or_else(|| read(number));
         let past = newest.version.and_then(|number| numbered(number)?.past_day);
         let resolved = match (choice, past) {
             // The versions before a backfill are those of the days before it.

@@ -297,7 +297,10 @@ impl RefreshPlanner {
             wait.unblocked = now;
             return now - wait.since >= LOAD_WAIT_MAX;
         };
+        // A run for a past day is often followed by one for the next.
+        let dated = status.attempt.filter(|_| status.pending.date);
         let last = status.pending.data.max(status.pending.definition);
+        let last = last.or(dated.map(|run| run.index));
         let changed = last.and_then(|index| catalog.commit_time(index));
         let is_quiet = (quiet == 0 || changed.is_none_or(|time| now - time.0 >= quiet))
             && catalog.pending_merges.is_empty()

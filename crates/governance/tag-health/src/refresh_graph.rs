@@ -257,6 +257,15 @@ impl EventInputs {
 }
 
 impl TagNode {
+    /// Whether it reads the clock, or rows that have a time.
+    pub(crate) fn reads_time(&self, catalog: &Catalog) -> bool {
+        let has_time = |name: &Name| {
+            let table = catalog.table_at(name.as_str(), catalog.applied);
+            table.is_some_and(|table| table.stored_tables().iter().any(|one| one.time.is_some()))
+        };
+        self.reads_clock || self.tables.iter().any(has_time)
+    }
+
     fn new(catalog: &Catalog, lineage: &Lineage, tag: &TagDefinition) -> Self {
         let mut conditions = tag.conditions();
         let mut node = Self {
@@ -307,10 +316,6 @@ impl TagNode {
 /// Whether a run of `tag` for a past day can give other values than a run for today: it reads the
 /// clock, rows with a time or its own values, directly or through other tags.
 pub fn depends_on_time(catalog: &Catalog, lineage: &Lineage, tag: &Name) -> bool {
-    let has_time = |name: &Name| {
-        let table = catalog.table_at(name.as_str(), catalog.applied);
-        table.is_some_and(|table| table.stored_tables().iter().any(|one| one.time.is_some()))
-    };
     let mut seen = BTreeSet::new();
     let mut open = vec![tag.clone()];
     while let Some(name) = open.pop() {
@@ -318,7 +323,7 @@ pub fn depends_on_time(catalog: &Catalog, lineage: &Lineage, tag: &Name) -> bool
             continue;
         };
         let node = TagNode::new(catalog, lineage, tag);
-        if node.reads_clock || node.reads_itself || node.tables.iter().any(has_time) {
+        if node.reads_itself || node.reads_time(catalog) {
             return true;
         }
         open.extend(

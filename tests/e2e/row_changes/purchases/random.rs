@@ -285,7 +285,9 @@ fn check_query(shop: &Shop, query: &Query, index: u64) -> Result<()> {
 pub(super) fn result_rows(api: &Api, query: &Query, index: u64) -> Result<Rows> {
     let at = format!("--at={index}");
     let mut arguments = Vec::from_iter(query.arguments.iter().map(String::as_str));
-    arguments.extend([at.as_str(), AS_OF]);
+    let is_live = arguments.iter().any(|one| one.contains(LIVE_TAGS[0]));
+    arguments.push(&at);
+    arguments.extend((!is_live).then_some(AS_OF));
     extract(&api.ask(&arguments)?, &query.shape)
 }
 

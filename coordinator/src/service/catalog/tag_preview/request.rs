@@ -16,6 +16,7 @@ use tagma_core::{
     segment::Expr,
     sql_text::SqlDialect,
 };
+use tagma_sql::analyse::summarize;
 use tagma_sql::tag_run::{PersonValues, inferred_tag_kind};
 
 use super::{
@@ -38,6 +39,7 @@ use crate::{
             global_sql::{SqlSnapshot, failed},
             point::{ReadPoint, ReadRequest},
             selections,
+            sql::tags_in,
         },
         staging::{sql_dependencies::planned_reads, staged::StagedCatalog},
     },
@@ -79,10 +81,11 @@ impl CatalogService {
     ) -> Result<TagPreview> {
         let context = &self.context;
         let mut point = ReadPoint::resolve(context, read).await?;
+        let is_past = point.limit_to_past_day(context, read).await;
         let as_of = point.as_of;
         let mut tag = Box::pin(read_tag(context, &point, json)).await?;
         let mut warnings = Box::pin(check(context, &point, &mut tag)).await?;
-        if tag.live {
+        if tag.live && !is_past {
             let now = tag.live_now(as_of, &point.cluster_zone);
             point.as_of = now.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         }
@@ -227,6 +230,8 @@ impl Previewer<'_> {
         sql: &str,
         kind: Option<TagKind>,
     ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
+        let tags = tags_in(&self.point, &summarize(sql));
+        self.point.catalog.require_day(&tags)?;
         let ticket = admit(self.context, sql).await?;
         let mut snapshot = snapshot(&self.point);
         snapshot.workload = Workload::AdHoc;

@@ -57,7 +57,7 @@ struct VersionPair<'a> {
     to: &'a Published,
 }
 
-/// Counts the people of an audience by their values in two versions, by default the last two.
+/// Counts an audience by its values in two versions, by default the last two up to the day read.
 ///
 /// # Errors
 /// NotFound for an unknown tag or version; Invalid for another kind than category or bool, and
@@ -163,7 +163,6 @@ impl<'a> VersionPair<'a> {
     ) -> Result<Self> {
         let name = tag_name(point, tag)?;
         let state = &point.catalog().tags[name];
-        let retained = Vec::from_iter(state.versions_at(point.index()));
         let numbered = |version: TagVersion| {
             let found = state.numbered(version, point.index());
             found.ok_or_else(|| {
@@ -174,21 +173,25 @@ impl<'a> VersionPair<'a> {
                 Error::new(ErrorKind::NotFound, message).with_diagnostic(diagnostic)
             })
         };
-        let before = |version: TagVersion| {
-            let found = retained.iter().copied().rfind(|one| one.version < version);
-            found.ok_or_else(|| {
-                let message = message!(
-                    "no_earlier_version",
-                    "tag `{name}` has no earlier version to compare with",
-                    name
-                );
-                Error::new(ErrorKind::NotFound, message)
-            })
+        let no_earlier = || {
+            let message = message!(
+                "no_earlier_version",
+                "tag `{name}` has no earlier version to compare with",
+                name
+            );
+            Error::new(ErrorKind::NotFound, message)
         };
-        let to = to.map_or_else(|| before(TagVersion(u64::MAX)), numbered)?;
+        let to = if let Some(number) = to {
+            numbered(number)?
+        } else {
+            point.catalog().require_day([name])?;
+            state.read_at(point.index()).ok_or_else(no_earlier)?
+        };
+        let mut retained = state.versions_at(point.index());
+        let before = retained.rfind(|one| one.index < to.index);
         let backfilled = to.past_day.filter(|past| past.is_backfill);
         let from = from.or(backfilled.map(|past| state.number_before(past.day, 1, point.index())));
-        let from = from.map_or_else(|| before(to.version), numbered)?;
+        let from = from.map_or_else(|| before.ok_or_else(no_earlier), numbered)?;
         // The number of a backfill is its date, which other numbers cannot be compared with.
         let is_ordered = if from.is_backfill() || to.is_backfill() {
             from.as_of < to.as_of

@@ -40,7 +40,7 @@ pub enum DayVersion {
     Kept(Arc<Published>),
     /// No values: a tag that reads itself starts from nothing.
     Empty,
-    /// No version of this date, or of an earlier one, is retained. Reading the tag is an error.
+    /// No retained version has the values of this date. Reading the tag is an error.
     Missing(i32),
 }
 
@@ -121,7 +121,9 @@ impl TagState {
     /// What `day` reads at `index`; `None` if that is the newest version, or there is none at all.
     fn version_on(&self, index: LogIndex, day: PastDay) -> Option<DayVersion> {
         let newest = self.versions_at(index).next_back();
-        let Some(version) = self.latest(index, &|as_of| as_of < day.end) else {
+        // The values of a live tag change without a run, so a version holds only for its own day.
+        let holds = |one: &&Published| !one.definition.live || one.as_of >= day.start;
+        let Some(version) = self.latest(index, &|as_of| as_of < day.end).filter(holds) else {
             return newest.map(|_| DayVersion::Missing(day.date));
         };
         let mut number = version.version;
@@ -269,7 +271,7 @@ impl Catalog {
             {
                 let message = message!(
                     "no_version_of_day",
-                    "tag `{tag}` has no version of {day} or earlier: compute it with `tagma tag \
+                    "tag `{tag}` has no stored values for {day}: compute them with `tagma tag \
                      run {tag} --as-of {day}`",
                     tag,
                     day = print_date(*date)

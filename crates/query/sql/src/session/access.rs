@@ -110,7 +110,7 @@ impl ExprPlanner for AccessPlanner {
     }
 
     fn plan_window(&self, mut window: RawWindowExpr) -> Result<PlannerResult<RawWindowExpr>> {
-        order_window_input(&mut window);
+        order_window_input(&mut window.func_def, &mut window.args, &window.order_by);
         Ok(PlannerResult::Original(window))
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use sqlparser::ast::{
-    BinaryOperator, Expr, Function, FunctionArguments, Interval, NullTreatment, Value,
+    BinaryOperator, Expr, Function, FunctionArguments, Interval, NullTreatment, Value, WindowType,
 };
 use tagma_core::sql_text::SqlDialect::{MySql, Spark};
 
@@ -14,7 +14,8 @@ use crate::guard::calls::move_clauses;
 use crate::guard::error::{Error, place_of, refused};
 use crate::guard::functions::has_order;
 use crate::guard::syntax::{
-    argument, arguments, as_string, binary, call, case_when, plain_name, rename, string, take,
+    argument, arguments, as_string, binary, call, case_when, column_of, plain_name, rename, string,
+    take,
 };
 use crate::session::{Conversion, DIALECT_FUNCTIONS};
 
@@ -58,7 +59,9 @@ impl Translator {
     }
 
     fn convert_arguments(&self, name: &str, function: &mut Function) {
-        let reads_order = self.dialect == Spark && function.over.is_none() && !has_order(function);
+        let has_window_order =
+            matches!(&function.over, Some(WindowType::WindowSpec(own)) if !own.order_by.is_empty());
+        let reads_order = self.dialect == Spark && !has_window_order && !has_order(function);
         let (count, conversion) = match name {
             _ if reads_order && is_in(ORDERED, name) => (1, Conversion::InputOrder),
             _ if is_in(TEXT_ALL, name) => (usize::MAX, self.text_conversion()),
@@ -134,6 +137,13 @@ impl Translator {
                 let value = call(name, all.iter_mut().map(|arg| take(arg)).collect());
                 Ok(Some(case_when(condition, value)))
             }
+            // Only a list needs a separator, and a column without a type stores it as JSON.
+            (Spark, "concat_ws", [separator, value]) if is_converted_column(value) => {
+                let list = call("to_array", vec![self.rewriter.copy(value)?]);
+                let is_single = Expr::IsNull(Box::new(self.rewriter.copy(&list)?));
+                let single = case_when(is_single, take(value));
+                Ok(Some(call(name, vec![take(separator), list, single])))
+            }
             (Spark, "date_part" | "datepart", [part, time]) => match as_string(part) {
                 Some(part) => self.date_part(part, time),
                 None => Ok(None),
@@ -185,6 +195,10 @@ impl Translator {
         }
         Ok(None)
     }
+}
+
+fn is_converted_column(expr: &Expr) -> bool {
+    matches!(expr, Expr::BinaryOp { left, .. } if column_of(left).is_some())
 }
 
 /// The conjunction of `tests`, as a balanced tree: a call can have thousands of arguments.

@@ -10,9 +10,12 @@ use arrow::datatypes::{DataType, Field};
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Result, plan_err};
 use datafusion::logical_expr::expr_rewriter::normalize_sorts;
-use datafusion::logical_expr::{Aggregate, Cast, Expr, LogicalPlan, Projection, SortExpr, ident};
+use datafusion::logical_expr::{
+    Aggregate, Cast, Expr, LogicalPlan, LogicalPlanBuilder, Projection, SortExpr, Window, ident,
+};
 
 use super::joins::columns;
+use crate::session::functions::order_window_input;
 
 /// The name of the field of a cast that changes no type, and marks such an aggregate's argument.
 const INPUT_ORDER: &str = "input_order";
@@ -27,10 +30,12 @@ pub(in crate::session) fn in_input_order(value: Expr, data_type: DataType) -> Ex
 }
 
 fn marked_value(call: &Expr) -> Option<&Expr> {
-    let Expr::AggregateFunction(call) = call else {
-        return None;
+    let args = match call {
+        Expr::AggregateFunction(call) => &call.params.args,
+        Expr::WindowFunction(call) => &call.params.args,
+        _ => return None,
     };
-    match call.params.args.first()? {
+    match args.first()? {
         Expr::Cast(mark) if mark.field.name() == INPUT_ORDER => Some(&mark.expr),
         _ => None,
     }
@@ -41,6 +46,9 @@ pub(super) fn order_aggregates(plan: LogicalPlan) -> Result<Transformed<LogicalP
     let is_marked = |call: &Expr| marked_value(call).is_some();
     let aggregate = match &plan {
         LogicalPlan::Aggregate(own) if own.aggr_expr.iter().any(is_marked) => own,
+        LogicalPlan::Window(own) if own.window_expr.iter().any(is_marked) => {
+            return ordered_window(own).map(Transformed::yes);
+        }
         _ => return Ok(Transformed::no(plan)),
     };
     let ordered = with_keys(&aggregate.input, names(&plan.expressions()))?;
@@ -69,6 +77,32 @@ pub(super) fn order_aggregates(plan: LogicalPlan) -> Result<Transformed<LogicalP
     }
     let aggregate = Aggregate::try_new(Arc::new(input), aggregate.group_expr.clone(), calls)?;
     Ok(Transformed::yes(LogicalPlan::Aggregate(aggregate)))
+}
+
+/// `window` without marks, and with the order of its input if it has none of its own. All calls get
+/// that order, because one node sorts its rows once. Their frames count rows, and so do not change.
+fn ordered_window(window: &Window) -> Result<LogicalPlan> {
+    let ordered = with_keys(&window.input, names(&columns(&window.input)))?;
+    let (input, keys) = ordered.unwrap_or_else(|| ((*window.input).clone(), Vec::new()));
+    let keys = normalize_sorts(keys, &input)?;
+    let mut calls = window.window_expr.clone();
+    for whole in &mut calls {
+        let name = whole.schema_name().to_string();
+        let value = marked_value(whole).cloned();
+        if let Expr::WindowFunction(call) = whole {
+            if let Some(value) = value {
+                call.params.args[0] = value;
+            }
+            if call.params.order_by.is_empty() && !keys.is_empty() {
+                call.params.order_by.clone_from(&keys);
+                order_window_input(&mut call.fun, &mut call.params.args, &keys);
+                *whole = whole.clone().alias(name);
+            }
+        }
+    }
+    let outputs = window.schema.columns().into_iter().map(Expr::Column);
+    let rows = LogicalPlanBuilder::from(input).window(calls)?;
+    rows.project(outputs)?.build()
 }
 
 fn names<'a>(exprs: impl IntoIterator<Item = &'a Expr>) -> Vec<String> {
@@ -130,8 +164,9 @@ fn window_keys(plan: &LogicalPlan, name: &str) -> Option<Vec<SortExpr>> {
 fn key_columns(rows: &LogicalPlan, keys: &[SortExpr]) -> Result<Ordered> {
     let mut selected = columns(rows);
     let mut named = Vec::new();
-    for (number, key) in keys.iter().enumerate() {
-        let name = format!("__order_{number}");
+    for key in keys {
+        // `rows` can already have the keys of another call.
+        let name = format!("__order_{}", selected.len());
         selected.push(key.expr.clone().alias(&name));
         named.push(key.with_expr(ident(name)));
     }

@@ -14,10 +14,10 @@ use arrow::row::{RowConverter, SortField};
 use datafusion::common::utils::SingleRowListArrayBuilder;
 use datafusion::common::{Result, ScalarValue};
 use datafusion::logical_expr::function::{AccumulatorArgs, StateFieldsArgs};
-use datafusion::logical_expr::planner::RawWindowExpr;
 use datafusion::logical_expr::utils::{AggregateOrderSensitivity, format_state_name};
 use datafusion::logical_expr::{
-    Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility, WindowFunctionDefinition,
+    Accumulator, AggregateUDF, AggregateUDFImpl, Expr, Signature, SortExpr, Volatility,
+    WindowFunctionDefinition,
 };
 
 use super::summary::Summary;
@@ -42,22 +42,26 @@ pub(super) struct SortedAggregate {
 }
 
 /// Passes the ORDER BY of a window to its aggregate, if that depends on the order of rows.
-pub(in crate::session) fn order_window_input(window: &mut RawWindowExpr) {
-    let WindowFunctionDefinition::AggregateUDF(function) = &window.func_def else {
+pub(in crate::session) fn order_window_input(
+    definition: &mut WindowFunctionDefinition,
+    args: &mut Vec<Expr>,
+    keys: &[SortExpr],
+) {
+    let WindowFunctionDefinition::AggregateUDF(function) = &*definition else {
         return;
     };
     let sorted = function.inner().downcast_ref::<SortedAggregate>();
     let Some(mut sorted) = sorted.filter(|sorted| sorted.summary.is_ordered()).cloned() else {
         return;
     };
-    for key in &window.order_by {
-        window.args.push(key.expr.clone());
+    for key in keys {
+        args.push(key.expr.clone());
         sorted
             .window_order
             .push(SortOptions::new(!key.asc, key.nulls_first));
     }
     let function = Arc::new(AggregateUDF::new_from_impl(sorted));
-    window.func_def = WindowFunctionDefinition::AggregateUDF(function);
+    *definition = WindowFunctionDefinition::AggregateUDF(function);
 }
 
 impl SortedAggregate {
