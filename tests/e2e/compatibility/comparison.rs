@@ -97,13 +97,6 @@ const CORRECTED: &[(&str, &[(&str, f64)])] = &[(
     ],
 )];
 
-/// A step, and the warning that must now precede its recorded ones. The fixture loads customers
-/// after its last tag run, of which the release did not warn.
-const ADDED_WARNING: (&str, &str) = (
-    "tagma count \"city = 'Nowhere'\" --as-of 2026-03-10T00:00:00Z",
-    "tag `city` is out of date and is not being refreshed: see `tagma tag show city`",
-);
-
 /// The end of the history in a fixture. Later log indexes and clock readings depend on timing.
 pub(super) struct HistoryEnd {
     pub(super) index: u64,
@@ -120,20 +113,7 @@ pub(super) fn differences(
 ) -> Vec<String> {
     let found = Vec::new();
     let mut comparison = Comparison { step, end, found };
-    let mut recorded = recorded.clone();
-    if step == ADDED_WARNING.0
-        && let Some(Value::Array(warnings)) = recorded.get_mut("warnings")
-    {
-        let added = Value::from(ADDED_WARNING.1);
-        comparison.compare(
-            ".warnings[0]",
-            &added,
-            &current["warnings"][0],
-            Strictness::Values,
-        );
-        warnings.insert(0, added);
-    }
-    comparison.compare("", &recorded, current, Strictness::Values);
+    comparison.compare("", recorded, current, Strictness::Values);
     comparison.found
 }
 
