@@ -276,15 +276,21 @@ impl<'a> Freshness<'a> {
             data = data.max(catalog.input_changes.last_of_people());
         }
         let newer = || node.tags.iter().filter(|tag| self.is_newer(tag, since));
+        // A run for a past day has omitted later rows, and later versions of its inputs.
+        let version = |tag: &Name| catalog.version_at(tag.as_str(), catalog.applied);
+        let past = version(&tag.name).and_then(|one| one.past_day);
+        let is_past = past.is_some_and(|past| {
+            let mut inputs = node.tags.iter().filter_map(version);
+            node.reads_time(catalog) || inputs.any(|input| input.as_of >= past.day.end)
+        });
         let day = match node.role {
             RefreshRole::Leads => Some(run.as_of),
-            // Values that were requested for an earlier day stay for the day of their run.
+            RefreshRole::Implicit if is_past => Some(run.as_of),
+            // A version from before the upgrade has no day, and stays for the day of its run.
             RefreshRole::Implicit => catalog.commit_time(since).max(Some(run.as_of)),
             RefreshRole::None | RefreshRole::Follows => None,
         };
-        // The run for a past day has omitted the later rows.
-        let version = catalog.version_at(tag.name.as_str(), catalog.applied);
-        let is_dated = node.reads_clock || version.is_some_and(|one| one.past_day.is_some());
+        let is_dated = node.reads_clock || is_past;
         Changes {
             definition: segments.chain(lists).chain(own).chain(events).max(),
             events: events.is_some(),
