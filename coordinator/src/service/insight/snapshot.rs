@@ -91,7 +91,7 @@ impl tagma_insight::Snapshot for NodeSnapshot {
         Ok(Box::new(RoutedQuery {
             context: self.context.clone(),
             question,
-            unmatched: unmatched_events(&self.point.whole, self.point.index),
+            unmatched: unmatched_events(&self.point.catalog, self.point.index),
         }))
     }
 
