@@ -12,7 +12,7 @@ export default {
   child_column_taken: "“{parent}”的子表已自带字段“{column}”，请去掉该字段或换一个名称",
   children_pending: "子表的记录正在归入所属的主表记录，请稍后重试",
   guests_regrouping: "“{table}”中散客的记录正在按订单归并，请稍后重试",
-  orders_matching: "正在核对“{event}”各来源中的相同订单，请稍后重试",
+  orders_matching: "业务事件刚刚创建或修改，正在核对各来源中的相同订单，请稍后重试",
   table_waiting_rows:
     "“{table}”有 {rows:number} 行在“{parent}”中还没有对应的记录，导入对应记录后才会计入{noun:omit}",
   array_parent_kind: "数组必须位于明细表中，而“{parent}”不是明细表{kind:omit}",

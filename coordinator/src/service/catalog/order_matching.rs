@@ -144,9 +144,10 @@ async fn match_events(context: &Context, awaited: Option<LogIndex>) -> Result<()
     outcome
 }
 
+/// A timeout is not transient, because the same join would take as long again.
 fn is_transient(error: &Error) -> bool {
-    use ErrorKind::{Conflict, NotLeader, Timeout, Unavailable};
-    matches!(error.kind(), Conflict | NotLeader | Timeout | Unavailable)
+    use ErrorKind::{Conflict, NotLeader, Unavailable};
+    matches!(error.kind(), Conflict | NotLeader | Unavailable) || error.retry_after().is_some()
 }
 
 /// Compares the sources of `event` at `index` or later, stores what has changed, and returns

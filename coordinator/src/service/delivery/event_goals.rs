@@ -43,6 +43,7 @@ use crate::{
         read::{
             currencies::{check_amounts, mixed_amounts},
             event_notices::event_notices,
+            unmatched_events::require_matched_orders,
         },
     },
 };
@@ -139,6 +140,9 @@ impl PeopleReader {
         from: i64,
         until: i64,
     ) -> Result<BoxStream<'static, Result<Vec<GoalRow>>>> {
+        let reads = |own: &BusinessEvent| own.name == event.name;
+        let planned = self.point.catalog.applied;
+        require_matched_orders(&self.context, self.point.index, planned, &reads).await?;
         let changed = Arc::new(GoalTimes::read(self, goal, from..until).await?);
         let is_mixed = self.goal_mixes_currencies(event, goal).await?;
         let span = &changed.span;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    Message, Value,
+    LogIndex, Message, Value,
     access::Label,
     business_event::{AmountRead, BusinessEvent},
     catalog::Lineage,
@@ -25,7 +25,7 @@ use crate::{
             guest_grouping::require_grouped_guests,
             internal_sql::{select, select_with_guests},
             selections,
-            unmatched_events::{require_matched_orders, unmatched_events},
+            unmatched_events::require_matched_orders,
         },
     },
 };
@@ -91,7 +91,7 @@ impl tagma_insight::Snapshot for NodeSnapshot {
         Ok(Box::new(RoutedQuery {
             context: self.context.clone(),
             question,
-            unmatched: unmatched_events(&self.point.catalog, self.point.index),
+            planned: self.point.catalog.applied,
         }))
     }
 
@@ -113,8 +113,8 @@ impl tagma_insight::Snapshot for NodeSnapshot {
 pub(in crate::service) struct RoutedQuery {
     pub(in crate::service) context: Context,
     pub(in crate::service) question: Question,
-    /// The events that a chart must wait for.
-    pub(in crate::service) unmatched: Vec<BusinessEvent>,
+    /// The last entry of the catalog that the request was made from.
+    pub(in crate::service) planned: LogIndex,
 }
 
 #[tagma_macros::async_impl]
@@ -124,11 +124,12 @@ impl PreparedQuery for RoutedQuery {
             let guests = events.branches().filter(|branch| branch.counts_guests);
             require_grouped_guests(&self.context, &tables_of(guests), self.question.index).await?;
             let tables = tables_of(events.branches());
-            for event in &self.unmatched {
-                if event.tables().iter().any(|table| tables.contains(table)) {
-                    require_matched_orders(&self.context, event).await?;
-                }
-            }
+            let reads = |event: &BusinessEvent| {
+                let mut sources = event.sources.iter();
+                sources.any(|source| tables.contains(&&source.table))
+            };
+            require_matched_orders(&self.context, self.question.index, self.planned, &reads)
+                .await?;
         }
         let answer = self.context.router.tally(&self.question, spec).await?;
         Ok((answer.tally, answer.warnings))

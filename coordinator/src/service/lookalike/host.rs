@@ -114,7 +114,7 @@ impl SourceLists {
         Ok(RoutedQuery {
             context: context.clone(),
             question,
-            unmatched: Vec::new(),
+            planned: point.catalog.applied,
         })
     }
 }

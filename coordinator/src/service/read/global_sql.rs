@@ -28,11 +28,9 @@ use tagma_sql::{
 };
 
 use super::{
-    child_placement::is_with_parent,
-    guest_grouping::require_grouped_guests,
-    refusals::scope_for_training,
-    sql_metrics::declare_metrics,
-    unmatched_events::{require_matched_orders, unmatched_events},
+    child_placement::is_with_parent, guest_grouping::require_grouped_guests,
+    refusals::scope_for_training, sql_metrics::declare_metrics,
+    unmatched_events::require_matched_orders,
 };
 use crate::{
     error::{Error, Result},
@@ -63,8 +61,8 @@ pub(in crate::service) struct SqlSnapshot {
     /// in ad hoc SQL, of saved segments and `person_identifiers`.
     pub(in crate::service) views: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
-    /// The events that a query must wait for.
-    unmatched: Vec<BusinessEvent>,
+    /// The last entry of the catalog that it was made from.
+    planned: LogIndex,
     /// The tags that are defined at `index`, whether or not they have a version.
     pub(in crate::service) published: Vec<TagSlot>,
     /// For each tag in `published`, the manifest key of its version; empty: never published.
@@ -115,7 +113,7 @@ impl SqlSnapshot {
             derived: catalog.derived_tables_at(index),
             views: catalog.event_views_at(index),
             events: Vec::from_iter(catalog.business_events_at(index).into_iter().cloned()),
-            unmatched: unmatched_events(catalog, index),
+            planned: catalog.applied,
             manifests: manifests.collect(),
             published,
             within: None,
@@ -217,17 +215,15 @@ impl SqlSnapshot {
         let runtime = threads.sql().clone();
         let stop = runtime.stop_after(limit);
         let (planned, summary) = self.expanded(context, asked, &stop).await?;
-        let is_named = |event: &&BusinessEvent| {
+        let is_named = |event: &BusinessEvent| {
             let name = event.name.as_str();
             let mut views = summary.tables.iter();
             views.any(|view| EventView::split(view.as_str()).0 == name)
                 || (!summary.metrics.is_empty() && has_word(&planned.sql, name))
         };
-        for event in Vec::from_iter(self.unmatched.iter().filter(is_named)) {
-            require_matched_orders(context, event).await?;
-        }
+        require_matched_orders(context, self.index, self.planned, &is_named).await?;
         if self.reads_guests && self.within.is_none() {
-            let named = self.events.iter().filter(is_named);
+            let named = self.events.iter().filter(|event| is_named(event));
             let tables = Vec::from_iter(named.flat_map(BusinessEvent::tables));
             require_grouped_guests(context, &tables, self.index).await?;
         }

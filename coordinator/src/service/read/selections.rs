@@ -6,6 +6,7 @@
 use futures::StreamExt;
 use tagma_core::{
     ErrorKind, OneId,
+    business_event::BusinessEvent,
     catalog::{KeptList, Purpose},
     insight::{Tally, TallySpec},
     job::SqlRowScope,
@@ -18,7 +19,7 @@ use super::{
     currencies::check_amounts,
     point::{ReadPoint, shard_plan},
     refusals::{excluding, refusing_set},
-    unmatched_events::{require_matched_orders, unmatched_events},
+    unmatched_events::require_matched_orders,
 };
 use crate::{
     error::{Error, Result},
@@ -161,13 +162,8 @@ pub(in crate::service) async fn resolved(
     bound: &Bound,
     named: &[HeldPeople],
 ) -> Result<(Bound, Vec<HeldPeople>)> {
-    if !bound.rows.events.is_empty() {
-        for event in unmatched_events(&point.whole, point.index) {
-            if bound.rows.events.contains(&event.name) {
-                require_matched_orders(context, &event).await?;
-            }
-        }
-    }
+    let reads = |event: &BusinessEvent| bound.rows.events.contains(&event.name);
+    require_matched_orders(context, point.index, point.whole.applied, &reads).await?;
     check_amounts(context, point, &bound.rows.amounts).await?;
     let mut held = named.to_vec();
     let mut bound = bound.clone();

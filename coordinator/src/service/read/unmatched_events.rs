@@ -18,34 +18,13 @@ use crate::{
     service::Context,
 };
 
-fn record_key(event: &Name) -> String {
-    format!("order-matching/{event}")
-}
-
-/// The event `name` at `index` and the index of its definition, if that has not been compared yet.
-fn unmatched<'c>(
-    catalog: &'c Catalog,
-    name: &Name,
-    index: LogIndex,
-) -> Option<(&'c BusinessEvent, LogIndex)> {
+/// The index of the definition of the event `name` at `index`, if that needs a first comparison.
+fn unmatched(catalog: &Catalog, name: &Name, index: LogIndex) -> Option<LogIndex> {
     let event = catalog.business_event_at(name.as_str(), index)?;
     if catalog.level < SAFE_DEFAULTS_LEVEL || !can_match(event) {
         return None;
     }
-    let defined = catalog.business_event_defined_at(name.as_str(), index)?;
-    let record = catalog.records.get(&record_key(name));
-    let compared = record.and_then(|record| record.body.parse().ok());
-    (compared < Some(defined.0)).then_some((event, defined))
-}
-
-/// The events whose definitions at `index` have not been compared yet.
-pub(in crate::service) fn unmatched_events(
-    catalog: &Catalog,
-    index: LogIndex,
-) -> Vec<BusinessEvent> {
-    let names = catalog.business_events.keys();
-    let events = names.filter_map(|name| unmatched(catalog, name, index));
-    events.map(|(event, _)| event.clone()).collect()
+    catalog.uncompared_definition(name, index)
 }
 
 /// Records that the event `name` has been compared, as it is defined in `catalog`.
@@ -57,40 +36,51 @@ pub(in crate::service) async fn record_comparison(
     catalog: &Catalog,
     name: &Name,
 ) -> Result<()> {
-    if let Some((_, defined)) = unmatched(catalog, name, catalog.applied) {
-        let change = RecordChange::put(record_key(name), Expected::Any, defined.0.to_string());
+    if let Some(defined) = unmatched(catalog, name, catalog.applied) {
+        let key = Catalog::comparison_key(name);
+        let change = RecordChange::put(key, Expected::Any, defined.0.to_string());
         propose_accepted(&context.raft, Command::ChangeRecords(vec![change]), None).await?;
     }
     Ok(())
 }
 
-/// Waits until `planned`, one of the [`unmatched_events`] of a query, has been compared.
+/// Waits until the events that a query `reads` at `index` have been compared. `planned` is the last
+/// entry of the catalog that the query has been planned with.
 ///
 /// # Errors
-/// Unavailable if that takes too long, or finds orders that the query would count twice.
-#[tagma_macros::boxed]
+/// Unavailable if that takes too long, or has found orders that the plan lacks.
 pub(in crate::service) async fn require_matched_orders(
     context: &Context,
-    planned: &BusinessEvent,
+    index: LogIndex,
+    planned: LogIndex,
+    reads: &(dyn Fn(&BusinessEvent) -> bool + Sync),
 ) -> Result<()> {
-    let name = &planned.name;
-    let mut applied = context.raft.applied();
-    let compared = applied.wait_for(|_| {
-        let catalog = context.catalog();
-        unmatched(&catalog, name, catalog.applied).is_none()
-    });
-    let in_time = tokio::time::timeout(GROUPING_TIMEOUT, compared)
-        .await
-        .is_ok();
-    let catalog = context.catalog();
-    if in_time && catalog.business_event_at(name.as_str(), catalog.applied) == Some(planned) {
-        return Ok(());
+    let mut names = Vec::new();
+    for event in context.catalog().business_events_at(index) {
+        names.extend(reads(event).then(|| event.name.clone()));
     }
-    let message = message!(
-        "orders_matching",
-        "the orders of `{event}` are not yet matched across its sources in this snapshot: try \
-         again shortly, and see `tagma cluster status` if this persists",
-        event = name
-    );
-    Err(Error::new(ErrorKind::Unavailable, message))
+    let is_pending = |name: &Name| unmatched(&context.catalog(), name, index).is_some();
+    if names.iter().any(is_pending) {
+        let mut applied = context.raft.applied();
+        let compared = applied.wait_for(|_| !names.iter().any(is_pending));
+        let _ = Box::pin(tokio::time::timeout(GROUPING_TIMEOUT, compared)).await;
+    }
+    let catalog = context.catalog();
+    let is_outdated = |name: &Name| {
+        let record = catalog.records.get(&Catalog::comparison_key(name));
+        record.is_some_and(|record| record.revision > planned)
+            && catalog.business_event_version(name.as_str(), catalog.applied) > Some(planned)
+    };
+    if names
+        .iter()
+        .any(|name| is_pending(name) || is_outdated(name))
+    {
+        let message = message!(
+            "orders_matching",
+            "the orders of a new or changed business event are not yet matched across its sources: \
+             try again shortly, and see `tagma cluster status` if this persists"
+        );
+        return Err(Error::new(ErrorKind::Unavailable, message));
+    }
+    Ok(())
 }

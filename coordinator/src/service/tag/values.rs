@@ -48,6 +48,7 @@ use crate::{
             global_sql::SqlSnapshot,
             point::ReadPoint,
             selections,
+            unmatched_events::require_matched_orders,
         },
         staging::{order_sums::rejected_sum, tag_rules::rule_plans},
     },
@@ -153,6 +154,9 @@ impl TagService {
     async fn open(&self, command: Command, as_of: AsOf, may_skip: bool) -> Result<OpenRun> {
         self.context.room.check()?;
         self.context.store_outcome_labels().await?;
+        // The run is planned after this wait.
+        let index = self.context.catalog().applied;
+        require_matched_orders(&self.context, index, LogIndex(u64::MAX), &|_| true).await?;
         let opening = ActiveRuns::shared(&self.context).opening();
         let opened = propose_accepted(&self.context.raft, command, None).await?;
         let job = JobId(opened.index.0);

@@ -65,6 +65,20 @@ impl Catalog {
         same.last().map(|(from, _)| from)
     }
 
+    /// The key of the record with the index of the last definition of `event` whose orders the
+    /// leader has compared.
+    pub fn comparison_key(event: &Name) -> String {
+        format!("order-matching/{event}")
+    }
+
+    /// [`Self::business_event_defined_at`], unless that definition or a later one has been compared.
+    pub fn uncompared_definition(&self, event: &Name, index: LogIndex) -> Option<LogIndex> {
+        let defined = self.business_event_defined_at(event.as_str(), index)?;
+        let record = self.records.get(&Self::comparison_key(event));
+        let compared = record.and_then(|record| record.body.parse().ok());
+        (compared < Some(defined.0)).then_some(defined)
+    }
+
     /// The last entry that changed a definition, or the matched orders of a business event.
     pub fn last_definition_or_match(&self) -> LogIndex {
         let events = self.business_events.values().filter_map(last_index);
@@ -76,6 +90,7 @@ impl Catalog {
     pub(super) fn store_matched_orders(&mut self, index: LogIndex, event: &BusinessEvent) -> bool {
         /// A query at an earlier index than these versions reads older matches.
         const VERSIONS_KEPT: usize = 4;
+        let is_first = self.uncompared_definition(&event.name, index).is_some();
         let Some(history) = self.business_events.get_mut(&event.name) else {
             return false;
         };
@@ -83,6 +98,10 @@ impl Catalog {
             .current()
             .is_some_and(|own| own != event && own.has_definition_of(event));
         if is_match {
+            if is_first {
+                // No index shows a definition without its first matches.
+                history.replace_current(event.clone());
+            }
             history.set(index, Some(event.clone()));
             history.forget_repeated(VERSIONS_KEPT, BusinessEvent::has_definition_of);
         }

@@ -29,6 +29,13 @@ impl<T: Clone> History<T> {
         self.versions.push_back((index, value));
     }
 
+    /// Replaces the current value, from the index where it began.
+    pub(super) fn replace_current(&mut self, new: T) {
+        if let Some((_, value)) = self.versions.back_mut() {
+            *value = Some(new);
+        }
+    }
+
     /// The current value.
     pub fn current(&self) -> Option<&T> {
         self.versions.last().and_then(|(_, value)| value.as_ref())
