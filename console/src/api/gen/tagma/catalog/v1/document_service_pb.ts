@@ -279,7 +279,7 @@ export type PreviewTagRequest = Message<"tagma.catalog.v1.PreviewTagRequest"> & 
 
   /**
    * Log index and time to read at. The time zone is always the tag's. Absent: the served index and
-   * the current time.
+   * the current time. On a past day, the preview reads what a run for that time would read.
    *
    * @generated from field: tagma.segment.v1.ReadAt at = 3;
    */

@@ -42,7 +42,7 @@ export type Task = Message<"tagma.delivery.v1.Task"> & {
   oneid: bigint;
 
   /**
-   * The user name or store that it is assigned to.
+   * The user name or store that it is assigned to. That of an open task follows the assignee tag.
    *
    * @generated from field: string assignee = 4;
    */
@@ -112,7 +112,7 @@ export type Task = Message<"tagma.delivery.v1.Task"> & {
   name: string;
 
   /**
-   * The person's newest phone number, masked. Only `ListTasks` sets it. Empty: none is stored.
+   * The person's current phone number, masked. Only `ListTasks` sets it. Empty: none is stored.
    *
    * @generated from field: string phone = 14;
    */

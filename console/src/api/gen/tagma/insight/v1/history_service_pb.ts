@@ -280,7 +280,7 @@ export type TransitionsRequest = Message<"tagma.insight.v1.TransitionsRequest"> 
   fromVersion: bigint;
 
   /**
-   * The later version. 0: the newest version.
+   * The later version. 0: the newest version, or that of the past day which `at` names.
    *
    * @generated from field: uint64 to_version = 3;
    */

@@ -608,7 +608,7 @@ export const EarlierSchema: GenMessage<Earlier> = /*@__PURE__*/
 export type MembersResponse = Message<"tagma.segment.v1.MembersResponse"> & {
   /**
    * A batch of members as one Arrow IPC stream. The columns are `oneid` (Int64), one column per
-   * requested tag, and one list-of-strings column per requested identifier type (newest value
+   * requested tag, and one list-of-strings column per requested identifier type (the current value
    * first). OneIDs ascend across all messages. Empty in the first message, which carries only the
    * other fields.
    *
