@@ -11,7 +11,7 @@ use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Int64Type};
 use arrow::error::ArrowError;
-use tagma_core::groups::marks_of;
+use tagma_core::groups::{Mark, marks_of};
 use tagma_sql::columns::{Ids, numbers};
 use tagma_sql::run::BlockReader;
 
@@ -19,6 +19,9 @@ use super::few_people::FewPeople;
 use super::identities::Identifier;
 use super::snapshot::Snapshot;
 use super::stored_rows::{Error, visit_rows};
+
+/// By person and identifier mark, the time and sequence number of the latest row.
+type LatestRows = BTreeMap<(i64, Mark), (Option<i64>, i64)>;
 
 /// The member lists of a shard at a snapshot.
 pub(super) struct MemberLists {
@@ -44,22 +47,7 @@ impl MemberLists {
         for (table, time) in &self.tables {
             let hidden = self.snapshot.state.hidden.get(table.as_str());
             let first = hidden.map_or(0, |hidden| hidden.replaced_before(self.snapshot.index));
-            let add = |batch: &RecordBatch| -> Result<(), ArrowError> {
-                let oneids = numbers(batch, "oneid")?;
-                let seqs = numbers(batch, "_seq")?;
-                let times = batch.column_by_name(time);
-                let times = times.map(|all| cast(all, &DataType::Int64)).transpose()?;
-                for row in (0..batch.num_rows()).filter(|row| seqs.value(*row) >= first) {
-                    let times = times.as_ref().filter(|times| times.is_valid(row));
-                    let time = times.map(|times| times.as_primitive::<Int64Type>().value(row));
-                    let rank = (time, seqs.value(row));
-                    for mark in marks_of(Ids::of(batch).row(row).unwrap_or_default()) {
-                        let known = latest.entry((oneids.value(row), mark)).or_insert(rank);
-                        *known = rank.max(*known);
-                    }
-                }
-                Ok(())
-            };
+            let add = |batch: &RecordBatch| add_latest_rows(&mut latest, batch, time, first);
             visit_rows(&self.snapshot, &self.blocks, table, time, &people, add).await?;
         }
         let rank = |one: &Identifier| latest.get(&(one.oneid, one.mark?)).copied();
@@ -68,4 +56,27 @@ impl MemberLists {
         }
         Ok(())
     }
+}
+
+/// Updates `latest` with the rows of `batch` from the sequence number `first` on.
+fn add_latest_rows(
+    latest: &mut LatestRows,
+    batch: &RecordBatch,
+    time: &str,
+    first: i64,
+) -> Result<(), ArrowError> {
+    let oneids = numbers(batch, "oneid")?;
+    let seqs = numbers(batch, "_seq")?;
+    let times = batch.column_by_name(time);
+    let times = times.map(|all| cast(all, &DataType::Int64)).transpose()?;
+    for row in (0..batch.num_rows()).filter(|row| seqs.value(*row) >= first) {
+        let times = times.as_ref().filter(|times| times.is_valid(row));
+        let time = times.map(|times| times.as_primitive::<Int64Type>().value(row));
+        let rank = (time, seqs.value(row));
+        for mark in marks_of(Ids::of(batch).row(row).unwrap_or_default()) {
+            let known = latest.entry((oneids.value(row), mark)).or_insert(rank);
+            *known = rank.max(*known);
+        }
+    }
+    Ok(())
 }
