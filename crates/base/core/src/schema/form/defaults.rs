@@ -56,6 +56,9 @@ impl TagDefinition {
             } else if is_old {
                 let problem = "`skip_blanks: false` requires that the upgrade is finalized";
                 return Some(Message::from(problem.to_owned()));
+            } else {
+                // An export then states it, and so means the same wherever it is applied.
+                *value = RowColumn(column, true);
             }
         }
         None

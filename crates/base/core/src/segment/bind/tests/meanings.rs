@@ -86,6 +86,7 @@ fn a_tag_skips_blanks_by_default_only_if_it_did_or_at_level_8() {
         let mut explicit = last(", skip_blanks: false");
         assert_eq!(explicit.resolve_blanks(stored, level).is_some(), level == 8);
         assert_ne!(explicit.form, old.form);
+        assert_eq!(omitted.form == explicit.form, !skips);
     }
 }
 
