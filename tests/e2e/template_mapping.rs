@@ -119,7 +119,7 @@ fn a_new_source_upgrades_the_parts_that_were_not_edited() -> Result<()> {
     fs::write(path(&server, "own.yaml"), own)?;
     client.ask(&["apply", "-f", &path(&server, "own.yaml")])?;
     let header = "划扣单号,划扣时间,客户编号,项目名称,划扣金额,状态\n";
-    let rows = format!("{header}H1,{},K8,光子嫩肤,300,正常\n", day(3));
+    let rows = format!("{header}H1,{},K8,光子嫩肤,0,正常\n", day(3));
     let flags = ["--id=客户编号", "--time=划扣时间", "--create"];
     load(&server, "划扣记录", &rows, &flags)?;
     let flags = ["--install", "--map=members.balance=卡里还有"];
@@ -132,6 +132,7 @@ fn a_new_source_upgrades_the_parts_that_were_not_edited() -> Result<()> {
     assert_eq!(names(&answer, "tag", "new"), [""; 0]);
     assert_eq!(names(&answer, "view", "new"), ["consumed_30d"]);
     assert!(names(&answer, "view", "outdated").contains(&"business_dashboard"));
+    assert_eq!(client.count("favorite_product = '光子嫩肤'")?, 1);
     // K9 has a balance, and only K8 was treated.
     assert_eq!(layer_sizes(&server)?, [1, 1, 1, 0, 7]);
 

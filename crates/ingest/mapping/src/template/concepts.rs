@@ -44,8 +44,8 @@ const CONSENT: Role = Role(
 const STORE: Role = Role("门店 店铺 分店 store shop branch club location", "");
 
 /// Besides [`words::TOP_UP`], the `LIKE` patterns for a name or category that is no product.
-const NON_PRODUCTS: &str = "%储值% %stored_value% 运费% 邮费% 快递费% 配送费% %shipping \
-                            shipping_fee% delivery_fee% postage% 赠品% 小样 sample samples";
+const NON_PRODUCTS: &str = "%储值% %stored_value% 运费% 邮费% 快递费% 配送费% shipping postage \
+    shipping_fee% standard_shipping express_shipping delivery_fee% 赠品% 赠送% 小样 sample samples";
 
 impl Planner<'_> {
     pub(super) fn add_concepts(&mut self) -> Result<()> {
@@ -203,8 +203,10 @@ impl Planner<'_> {
             let sale_types = sale_types.filter(|one| {
                 event.kind == EventKind::Purchase && event.properties().contains(one)
             });
-            let condition =
-                is_product(product.iter().chain(category), sale_types, amount.is_some());
+            let sale_types = Vec::from_iter(sale_types);
+            // A session of a prepaid course can have no amount of its own.
+            let is_priced = amount.is_some() && event.kind == EventKind::Purchase;
+            let condition = is_product(product.iter().chain(category), &sale_types, is_priced);
             self.inputs
                 .add(format!("{kind}.is_product"), Input::Text(condition));
             for (role, property) in EVENT_COLUMNS.into_iter().zip(properties) {
@@ -390,23 +392,30 @@ fn column_names(table: Option<&TableSchema>, suits: impl Fn(ColumnType) -> bool)
     suitable.map(|one| one.name.clone()).collect()
 }
 
-/// The condition that a line is no top-up, shipping or gift. A gift costs at most a token cent. A
-/// type of sale that names the balance can also be a payment from it.
+/// The condition that a line is no top-up, shipping or gift. If lines are priced, a gift costs at
+/// most a token cent. A type of sale that names the balance can also be a payment from it.
 fn is_product<'n>(
     products: impl Iterator<Item = &'n Name>,
-    sale_types: impl Iterator<Item = &'n Name>,
-    has_amount: bool,
+    sale_types: &[&'n Name],
+    is_priced: bool,
 ) -> String {
+    let like = |(name, pattern): (&Name, String)| {
+        let name = print_scalar(&column(name));
+        format!("lower(coalesce({name}, '')) LIKE '{pattern}'")
+    };
+    let mut is_free = vec![format!("coalesce({AMOUNT}, 1) <= 0.01")];
+    for word in words::STORED_VALUE.0.split_whitespace().chain(["划扣"]) {
+        let is_prepaid = |name: &&Name| like((*name, format!("%{word}%")));
+        is_free.extend(sale_types.iter().map(is_prepaid));
+    }
     let top_ups = words::TOP_UP.0.split_whitespace();
     let top_ups = top_ups.map(|word| format!("%{word}%"));
     let others = NON_PRODUCTS.split_whitespace().map(str::to_owned);
     let patterns = top_ups.clone().chain(others);
     let products = products.flat_map(|name| patterns.clone().map(move |one| (name, one)));
+    let sale_types = sale_types.iter().copied();
     let sale_types = sale_types.flat_map(|name| top_ups.clone().map(move |one| (name, one)));
-    let tests = products.chain(sale_types).map(|(name, pattern)| {
-        let name = print_scalar(&column(name));
-        format!("lower(coalesce({name}, '')) LIKE '{pattern}'")
-    });
-    let tests = tests.chain(has_amount.then(|| format!("coalesce({AMOUNT}, 1) <= 0.01")));
+    let tests = products.chain(sale_types).map(like);
+    let tests = tests.chain(is_priced.then(|| is_free.join(" AND NOT ")));
     format!("NOT ({})", Vec::from_iter(tests).join(" OR "))
 }
