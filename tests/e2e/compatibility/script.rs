@@ -188,6 +188,15 @@ impl<'a> ScriptRunner<'a> {
     /// The JSON output of a command, or its exit code and JSON error.
     fn tagma(&self, arguments: &[&str], input: Stdio) -> Result<Result<Value, Value>> {
         let token = self.server.client().token();
+        // Two steps of v1 are the first to read its live tags for a past day, which needs a run.
+        if let ["members", _, _, "people.csv", .., read, "--as-of", day]
+        | ["sql", read, "--as-of", day] = *arguments
+            && read.contains("event_count")
+            && read.contains("last_item")
+        {
+            let run = ["tag", "run", "event_count", "last_item", "--as-of", day];
+            self.server.client().ask(&run)?;
+        }
         // The recorded values are those of the last tag run. A refresh would use the real date.
         let may_refresh =
             arguments.contains(&"--as-of") && !matches!(arguments, ["tag" | "segment", ..]);
@@ -210,12 +219,6 @@ impl<'a> ScriptRunner<'a> {
             return Ok(Ok(parse(&output.stdout)?));
         }
         let mut failure = json!({"exit": output.status.code(), "stderr": parse(&output.stderr)?});
-        // Releases gave a live tag's current values for a past day. Now that day needs a run.
-        let message = failure["stderr"]["error"]["message"].as_str().unwrap_or("");
-        if let Some((_, run)) = message.split_once("compute them with `tagma ") {
-            self.server.client().run(run.trim_end_matches('`'))?;
-            return self.tagma(arguments, Stdio::null());
-        }
         if !output.stdout.is_empty() {
             failure["stdout"] = parse(&output.stdout)?;
         }

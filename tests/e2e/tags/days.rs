@@ -123,6 +123,12 @@ async fn a_refreshed_tag_follows_today_and_a_preview_its_day() -> Result<()> {
     for tag in [&json!({"aggregate": largest}), &copy] {
         assert_eq!(editor.preview(tag, 0).await?.with_value, 1, "{tag}");
     }
+    let own = json!({"tag": "largest", "sql": copy["sql"]});
+    assert_eq!(
+        editor.preview(&own, 0).await?.with_value,
+        0,
+        "no day before"
+    );
     editor.as_of_us = Some(0);
     let error = editor.preview(&copy, 0).await.expect_err("no run");
     assert!(error.to_string().contains("tag run largest"), "{error}");

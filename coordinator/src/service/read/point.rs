@@ -8,9 +8,9 @@ use std::{
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::{Catalog, DataObject, DayVersion, PastDay},
+    catalog::{Catalog, DataObject, DayVersion, PastDay, SAFE_DEFAULTS_LEVEL},
     job::ShardPlan,
-    schema::{Name, TableSchema},
+    schema::{Name, TableSchema, TagDefinition},
     segment::{
         BindError, Bound, Expr, RowScope, Scope, TagSlot, Warning, bind_within, nearest, parse,
         print,
@@ -145,9 +145,21 @@ impl ReadPoint {
     /// Reads the tag versions of `day` in place of the newest ones.
     async fn select_day(&mut self, context: &Context, day: PastDay) {
         let versions = versions_on(context, &self.whole, self.index, day).await;
+        self.select_versions(&versions);
+    }
+
+    /// Reads the values of `tag` that its own run would read: those from before the run's period.
+    pub(in crate::service) fn select_version_before(&mut self, tag: &TagDefinition) {
+        if self.whole.level >= SAFE_DEFAULTS_LEVEL && self.catalog.tags.contains_key(&tag.name) {
+            let before = self.whole.version_before(tag, self.index, self.as_of);
+            self.select_versions(&[(tag.name.clone(), before)]);
+        }
+    }
+
+    fn select_versions(&mut self, versions: &[(Name, DayVersion)]) {
         if !versions.is_empty() {
-            Arc::make_mut(&mut self.whole).select_versions(&versions);
-            Arc::make_mut(&mut self.catalog).select_versions(&versions);
+            Arc::make_mut(&mut self.whole).select_versions(versions);
+            Arc::make_mut(&mut self.catalog).select_versions(versions);
             self.is_present = false;
         }
     }

@@ -85,6 +85,7 @@ impl CatalogService {
         let as_of = point.as_of;
         let mut tag = Box::pin(read_tag(context, &point, json)).await?;
         let mut warnings = Box::pin(check(context, &point, &mut tag)).await?;
+        point.select_version_before(&tag);
         if tag.live && !is_past {
             let now = tag.live_now(as_of, &point.cluster_zone);
             point.as_of = now.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;

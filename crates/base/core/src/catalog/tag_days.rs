@@ -260,25 +260,28 @@ impl Catalog {
     /// Checks that each of `tags` has values for the selected day.
     ///
     /// # Errors
-    /// NotFound, with the command that computes them.
+    /// NotFound, with the command that computes all that lack them.
     pub fn require_day<'a>(
         &self,
         tags: impl IntoIterator<Item = &'a Name>,
     ) -> Result<(), ServiceError> {
-        for tag in tags {
-            let state = self.tags.get(tag);
-            if let Some(DayVersion::Missing(date)) = state.and_then(|one| one.day_version.as_ref())
-            {
-                let message = message!(
-                    "no_version_of_day",
-                    "tag `{tag}` has no stored values for {day}: compute them with `tagma tag \
-                     run {tag} --as-of {day}`",
-                    tag,
-                    day = print_date(*date)
-                );
-                return Err(ServiceError::new(ErrorKind::NotFound, message));
-            }
-        }
-        Ok(())
+        let missing = |tag: &'a Name| match self.tags.get(tag)?.day_version {
+            Some(DayVersion::Missing(date)) => Some((date, tag.as_str())),
+            _ => None,
+        };
+        let missing: BTreeSet<(i32, &str)> = tags.into_iter().filter_map(missing).collect();
+        let Some(&(date, tag)) = missing.first() else {
+            return Ok(());
+        };
+        let of_day = missing.iter().filter(|(own, _)| *own == date);
+        let message = message!(
+            "no_version_of_day",
+            "tag `{tag}` has no stored values for {day}: compute them with `tagma tag run {tags} \
+             --as-of {day}`",
+            tag,
+            tags = Vec::from_iter(of_day.map(|(_, name)| *name)).join(" "),
+            day = print_date(date)
+        );
+        Err(ServiceError::new(ErrorKind::NotFound, message))
     }
 }
