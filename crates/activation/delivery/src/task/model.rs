@@ -120,7 +120,7 @@ impl TaskViewer {
         is_wanted && self.is_assigned(task)
     }
 
-    fn is_of_user(&self, task: &Task) -> bool {
+    pub(super) fn is_of_user(&self, task: &Task) -> bool {
         self.users.contains(&task.assignee) || task.assignee.starts_with("oidc:")
     }
 

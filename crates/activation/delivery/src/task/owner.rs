@@ -4,8 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use tagma_core::ErrorKind::{Invalid, NotFound, PermissionDenied};
+
 use super::{Task, TaskViewer, model::stored_assignee};
-use crate::{Engine, Field, READ_PEOPLE_MAX, Result, campaign::state::Run};
+use crate::{Engine, Error, Field, READ_PEOPLE_MAX, Result, campaign::state::Run};
 
 impl Engine {
     /// Sets the assignee of the open ones of `tasks` to the current value of their step's tag, or
@@ -17,18 +19,18 @@ impl Engine {
                 self.read_owners(&campaign, step, chunk).await?;
             }
         }
-        // The rest takes a read per user, and gives this viewer no further access.
-        if viewer.sees_all && !viewer.has_scope {
+        // Only staff with a row scope take over: others would get the customers of every store.
+        if !viewer.has_scope {
             return Ok(());
         }
         let other_user = |task: &Task| {
-            let is_other = task.assignee != viewer.name && viewer.users.contains(&task.assignee);
+            let is_other = task.assignee != viewer.name && viewer.is_of_user(task);
             is_other.then(|| task.assignee.clone())
         };
         for (user, tasks) in open_tasks_by(tasks, other_user) {
             let people = Vec::from_iter(tasks.iter().map(|task| task.oneid));
             let visible = match self.visible_people(&user, &people).await {
-                Err(error) if error.is_permanent() => vec![None; people.len()],
+                Err(error) if is_unreadable(&error) => vec![None; people.len()],
                 visible => visible?,
             };
             for (task, person) in tasks.into_iter().zip(visible) {
@@ -46,7 +48,9 @@ impl Engine {
         let Some((run, _)) = Run::read(&*self.host, campaign)? else {
             return Ok(());
         };
+        // Only the tags of live steps decide who may see the campaign.
         let step = run.step((step as usize).saturating_sub(1));
+        let step = step.filter(|step| run.live_spec().steps.contains(step));
         let Some(spec) = step.and_then(|step| step.task.as_ref()) else {
             return Ok(());
         };
@@ -55,7 +59,7 @@ impl Engine {
         // No author, because tasks outlive the author's access. A viewer who may not see the tag
         // may not see the campaign either, and so sees only the tasks with their own name.
         let people = match self.host.read("", &oneids, &fields).await {
-            Err(error) if error.is_permanent() => return Ok(()),
+            Err(error) if is_unreadable(&error) => return Ok(()),
             people => people?,
         };
         for (task, person) in tasks.iter_mut().zip(people) {
@@ -65,6 +69,11 @@ impl Engine {
         }
         Ok(())
     }
+}
+
+/// Whether a read failed because of a definition or a grant, rather than a fault of the cluster.
+fn is_unreadable(error: &Error) -> bool {
+    matches!(error.kind(), Invalid | NotFound | PermissionDenied)
 }
 
 /// Groups the open tasks that have a key.

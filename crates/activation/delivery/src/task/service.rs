@@ -107,15 +107,7 @@ impl Engine {
     /// `NotFound` unless `viewer` may see the task.
     #[tagma_macros::boxed]
     pub async fn task(&self, viewer: &TaskViewer, id: &str) -> Result<Task> {
-        let (key, index) = locate(id)?;
-        let mut journals = self.campaigns.tasks.lock().await;
-        let record = self.host.record(&key).ok_or_else(|| missing(id))?;
-        let journal = journals.entry(key).or_default();
-        journal.load(&*self.host, Some(&record)).await?;
-        let task = journal.items().get(index).cloned();
-        drop(journals);
-        let task = task.ok_or_else(|| missing(id))?;
-        let mut task = self.current_task(viewer, task).await?;
+        let mut task = self.current_task(viewer, id).await?;
         self.close_converted(from_mut(&mut task)).await;
         Ok(task)
     }
@@ -147,17 +139,21 @@ impl Engine {
                 limit = NOTE_CHARS_MAX
             )));
         }
+        let current = self.current_task(viewer, id).await?;
+        let oneid = current.oneid;
         let (key, index) = locate(id)?;
         let mut journals = self.campaigns.tasks.lock().await;
         let record = self.host.record(&key).ok_or_else(|| missing(id))?;
         let journal = journals.entry(key.clone()).or_default();
         journal.load(&*self.host, Some(&record)).await?;
-        let task = journal.items().get(index).cloned();
-        let mut task = task.ok_or_else(|| missing(id))?;
-        let current = self.current_task(viewer, task.clone()).await?;
-        let oneid = current.oneid;
-        task.assignee = current.assignee;
+        let task = journal.items().get(index);
+        let task = task.filter(|task| !is_placeholder(task.oneid));
+        let mut task = task.ok_or_else(|| missing(id))?.clone();
         if task.completed.is_none() {
+            task.assignee = current.assignee;
+            if task.assignee.is_empty() {
+                task.assignee.clone_from(&viewer.name);
+            }
             let now = self.host.now();
             task.completed = Some(now);
             (task.outcome, task.note) = (outcome.to_owned(), note.to_owned());
@@ -184,12 +180,20 @@ impl Engine {
     }
 
     /// The task with its current OneID and assignee. A task that `viewer` may not see is not found.
-    async fn current_task(&self, viewer: &TaskViewer, mut task: Task) -> Result<Task> {
+    async fn current_task(&self, viewer: &TaskViewer, id: &str) -> Result<Task> {
+        let (key, index) = locate(id)?;
+        let mut journals = self.campaigns.tasks.lock().await;
+        let record = self.host.record(&key).ok_or_else(|| missing(id))?;
+        let journal = journals.entry(key).or_default();
+        journal.load(&*self.host, Some(&record)).await?;
+        let task = journal.items().get(index).cloned();
+        drop(journals);
+        let mut task = task.ok_or_else(|| missing(id))?;
         let oneid = self.task_people(viewer, &[task.oneid]).await?.pop();
-        task.oneid = oneid.flatten().ok_or_else(|| missing(&task.id))?;
+        task.oneid = oneid.flatten().ok_or_else(|| missing(id))?;
         self.reassign(viewer, from_mut(&mut task)).await?;
         if !viewer.is_assigned(&task) {
-            return Err(missing(&task.id));
+            return Err(missing(id));
         }
         Ok(task)
     }

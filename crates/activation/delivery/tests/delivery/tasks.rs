@@ -78,8 +78,7 @@ async fn staff_see_their_own_and_their_stores_tasks_by_due_time() {
     );
     assert_eq!(
         people(&list(&cluster, "amy", TaskQuery::default()).await),
-        [0, 4],
-        "4 is outside the row scope of bo"
+        [0]
     );
     assert_eq!(
         people(&list(&cluster, "bo", TaskQuery::default()).await),
@@ -151,7 +150,7 @@ async fn open_tasks_follow_the_owner_and_completed_ones_stay() {
     for number in [0, 3] {
         cluster.people().set_text(number, "owner", "bo");
     }
-    assert_eq!(people(&listed("amy").await), [3, 4], "bo cannot do these");
+    assert_eq!(listed("amy").await, []);
     assert!(engine.task(&viewer("amy"), &id).await.is_err());
     assert_eq!(people(&listed("bo").await), [2, 0, 1]);
     engine.complete_task(&bo, &id, "reached", "").await.unwrap();
@@ -166,7 +165,9 @@ async fn open_tasks_follow_the_owner_and_completed_ones_stay() {
     cluster.people().disabled.clear();
     let transferred = "store = 'south'".to_owned();
     cluster.people().scopes.insert("amy".into(), transferred);
-    assert_eq!(people(&listed("bo").await), [2, 1]);
+    let tasks = listed("bo").await;
+    let done = engine.complete_task(&bo, &tasks[1].id, "reached", "").await;
+    assert_eq!(done.unwrap().assignee, "bo");
 }
 
 #[tokio::test(start_paused = true)]
