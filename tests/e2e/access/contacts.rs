@@ -281,6 +281,9 @@ async fn only_the_assignee_reveals_a_number(store: &Store, bo: &Session) -> Resu
         store.load("members", "new.csv", &rows)?;
         assert_eq!(ask(&amy, &call("6"))?["phone"], format!("+86{number}"));
     }
+    let deletion = "card,mobile,_deleted\n1000006,13700000006,true\n";
+    store.load("members", "deletion.csv", deletion)?;
+    assert_eq!(ask(admin, &call("6"))?["phone"], "+8613600000006");
     Ok(())
 }
 

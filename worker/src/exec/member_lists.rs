@@ -3,7 +3,6 @@
 //! Tasks, messages and exports all reach a person by that one. Lists need not store identifiers,
 //! because each row has their marks in `_ids`.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -11,7 +10,7 @@ use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Int64Type};
 use arrow::error::ArrowError;
-use tagma_core::groups::{Mark, marks_of};
+use tagma_core::groups::{DeletedAccount, marks_of};
 use tagma_sql::columns::{Ids, numbers};
 use tagma_sql::run::BlockReader;
 
@@ -20,8 +19,26 @@ use super::identities::Identifier;
 use super::snapshot::Snapshot;
 use super::stored_rows::{Error, visit_rows};
 
-/// By person and identifier mark, the time and sequence number of the latest row.
-type LatestRows = BTreeMap<(i64, Mark), (Option<i64>, i64)>;
+type RowsByPerson = BTreeMap<i64, Vec<ListRow>>;
+
+/// A row of a member list.
+struct ListRow {
+    time: Option<i64>,
+    seq: i64,
+    ids: Vec<u8>,
+}
+
+impl ListRow {
+    fn names(&self, identifier: &Identifier) -> bool {
+        marks_of(&self.ids).any(|mark| Some(mark) == identifier.mark)
+    }
+
+    /// Whether this deletion removes a row of its person. Without a time, it goes by arrival.
+    fn deletes(&self, row: &Self) -> bool {
+        (self.time.and(row.time), row.seq) < (self.time, self.seq)
+            && DeletedAccount::of(&self.ids).is_none_or(|account| account.covers(&row.ids))
+    }
+}
 
 /// The member lists of a shard at a snapshot.
 pub(super) struct MemberLists {
@@ -32,8 +49,8 @@ pub(super) struct MemberLists {
 }
 
 impl MemberLists {
-    /// Orders each person's values of a type by the latest row that names them, by time and then
-    /// arrival. It reads only the rows of people with several. `all` are by person and type.
+    /// Puts the values first that a list's latest row names. Of several lists, the row that arrived
+    /// last decides. It reads only the rows of people with several. `all` are by person and type.
     pub(super) async fn put_current_first(&self, all: &mut [Identifier]) -> Result<(), Error> {
         let groups = all.chunk_by_mut(|a, b| a.oneid == b.oneid && a.kind == b.kind);
         let groups = Vec::from_iter(groups.filter(|group| group.len() > 1));
@@ -43,40 +60,53 @@ impl MemberLists {
             return Ok(());
         }
         let people = Arc::new(FewPeople::new(people));
-        let mut latest = BTreeMap::new();
+        let mut lists = Vec::new();
         for (table, time) in &self.tables {
-            let hidden = self.snapshot.state.hidden.get(table.as_str());
-            let first = hidden.map_or(0, |hidden| hidden.replaced_before(self.snapshot.index));
-            let add = |batch: &RecordBatch| add_latest_rows(&mut latest, batch, time, first);
+            let mut rows = RowsByPerson::new();
+            let add = |batch: &RecordBatch| add_rows(&mut rows, batch, time);
             visit_rows(&self.snapshot, &self.blocks, table, time, &people, add).await?;
+            self.drop_hidden(table, &mut rows);
+            lists.push(rows);
         }
-        let rank = |one: &Identifier| latest.get(&(one.oneid, one.mark?)).copied();
         for group in groups {
-            group.sort_by_key(|one| Reverse(rank(one)));
+            let latest_of_each = lists.iter().filter_map(|list| {
+                let own = list.get(&group[0].oneid)?.iter();
+                let naming = own.filter(|row| group.iter().any(|one| row.names(one)));
+                naming.max_by_key(|row| (row.time, row.seq))
+            });
+            if let Some(latest) = latest_of_each.max_by_key(|row| row.seq) {
+                group.sort_by_key(|one| !latest.names(one));
+            }
         }
         Ok(())
     }
+
+    /// Removes the rows of a table that are replaced or deleted, and the deletions themselves.
+    fn drop_hidden(&self, table: &str, rows: &mut RowsByPerson) {
+        let Some(hidden) = self.snapshot.state.hidden.get(table) else {
+            return;
+        };
+        for own in rows.values_mut() {
+            own.retain(|row| row.seq >= hidden.replaced_before(self.snapshot.index));
+            let deletions = own.extract_if(.., |row| hidden.deletions().contains(row.seq));
+            let deletions: Vec<ListRow> = deletions.collect();
+            own.retain(|row| !deletions.iter().any(|deletion| deletion.deletes(row)));
+        }
+    }
 }
 
-/// Updates `latest` with the rows of `batch` from the sequence number `first` on.
-fn add_latest_rows(
-    latest: &mut LatestRows,
-    batch: &RecordBatch,
-    time: &str,
-    first: i64,
-) -> Result<(), ArrowError> {
+fn add_rows(rows: &mut RowsByPerson, batch: &RecordBatch, time: &str) -> Result<(), ArrowError> {
     let oneids = numbers(batch, "oneid")?;
     let seqs = numbers(batch, "_seq")?;
     let times = batch.column_by_name(time);
     let times = times.map(|all| cast(all, &DataType::Int64)).transpose()?;
-    for row in (0..batch.num_rows()).filter(|row| seqs.value(*row) >= first) {
+    for row in 0..batch.num_rows() {
         let times = times.as_ref().filter(|times| times.is_valid(row));
-        let time = times.map(|times| times.as_primitive::<Int64Type>().value(row));
-        let rank = (time, seqs.value(row));
-        for mark in marks_of(Ids::of(batch).row(row).unwrap_or_default()) {
-            let known = latest.entry((oneids.value(row), mark)).or_insert(rank);
-            *known = rank.max(*known);
-        }
+        rows.entry(oneids.value(row)).or_default().push(ListRow {
+            time: times.map(|times| times.as_primitive::<Int64Type>().value(row)),
+            seq: seqs.value(row),
+            ids: Ids::of(batch).row(row).unwrap_or_default().to_vec(),
+        });
     }
     Ok(())
 }

@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use tagma_core::schema::{Name, TableKind, TableSchema};
-use tagma_core::{LogIndex, OneId, ShardId};
+use tagma_core::{LogIndex, OneId, ShardId, catalog::SAFE_DEFAULTS_LEVEL};
 
 use super::{Question, Router, may_move};
 use crate::{
@@ -91,13 +91,16 @@ impl Router {
     /// identifier, such as a member number, or all of them if none has one.
     fn member_lists(&self, types: &[String], index: LogIndex) -> Vec<(String, String)> {
         let catalog = self.holders.raft.catalog();
+        // An older worker ignores the lists, so the replicas of a shard would disagree.
+        if types.is_empty() || catalog.level < SAFE_DEFAULTS_LEVEL {
+            return Vec::new();
+        }
         let tables = catalog.tables.values().filter_map(|table| table.at(index));
         let mut lists = Vec::from_iter(tables.filter(|table| table.kind == TableKind::Attributes));
         let is_unique = |name: &Name| catalog.identifiers.get(name).is_some_and(|one| one.unique);
         let has_unique = |list: &TableSchema| list.identifiers.iter().any(|id| is_unique(&id.0));
-        if lists.iter().any(|list| has_unique(list)) {
-            lists.retain(|list| has_unique(list));
-        }
+        let needs_unique = lists.iter().any(|list| has_unique(list));
+        lists.retain(|list| !needs_unique || has_unique(list));
         let is_wanted = |name: &Name| types.iter().any(|one| one == name.as_str());
         lists.retain(|list| list.identifiers.iter().any(|(name, _)| is_wanted(name)));
         let time = |list: &TableSchema| list.time.as_ref().map_or("", Name::as_str).to_owned();

@@ -38,7 +38,7 @@ const GAP_MIN: i64 = 1_024;
 enum RowColumn {
     /// The next column of the query.
     Stored,
-    /// An identifier column that the table does not store: the person's newest identifier.
+    /// An identifier column that the table does not store: the person's current identifier.
     Identifier(Box<AddressSource>),
 }
 
