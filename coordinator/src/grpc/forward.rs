@@ -205,7 +205,8 @@ impl Forwarder {
                 interruption = Some(relayed(failed.clone()));
             } else if is_passed_on || !had_no_effect(&failed) {
                 // For a forwarded request, the node that forwarded it looks for the next leader.
-                return Err(relayed(failed));
+                // A repeated call can conflict with its own first attempt.
+                return Err(interruption.unwrap_or_else(|| relayed(failed)));
             }
             // The timeout is for a node that becomes able to lead again without any change in
             // `changes`.

@@ -45,7 +45,7 @@ pub(crate) async fn report_metrics(context: Context, stop: CancellationToken) {
 async fn count_commits(raft: &RaftNode) {
     let (mut feed, leadership) = (raft.subscribe(), raft.leadership());
     // After a restart, the entries that are already in the log are applied again.
-    let replayed = last_log_index(raft);
+    let replayed = raft.last_log_index();
     while let Some(event) = feed.next().await {
         let FeedEvent::Applied(applied) = event else {
             continue;
@@ -131,7 +131,7 @@ async fn sample_catalog(context: &Context) {
 fn sample_raft(context: &Context, gauges: &mut SampledGauges) {
     let raft = &context.raft;
     let leadership = raft.leadership().borrow().clone();
-    let (last, applied) = (last_log_index(raft).0, raft.applied().borrow().0);
+    let (last, applied) = (raft.last_log_index().0, raft.applied().borrow().0);
     let members = raft.members();
     let voters = || members.iter().filter(|member| member.votes);
     gauges.set(metrics::RAFT_HAS_LEADER, context.in_touch().is_ok().into());
@@ -239,10 +239,4 @@ fn first_unfinished_run(catalog: &Catalog, tag: &str) -> Option<i64> {
 /// Seconds between two times in microseconds; 0 if `earlier` is in the future.
 fn seconds_since(earlier: i64, now: i64) -> f64 {
     now.saturating_sub(earlier).max(0) as f64 / 1e6
-}
-
-fn last_log_index(raft: &RaftNode) -> LogIndex {
-    let (members, own) = (raft.members(), raft.settings().node_id);
-    let own = members.iter().find(|member| member.node == own);
-    own.and_then(|member| member.last).unwrap_or_default()
 }

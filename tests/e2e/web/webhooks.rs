@@ -267,7 +267,7 @@ async fn bad_requests_store_nothing_and_an_erasure_drops_the_recent_ones() -> Re
     browser.send(request(&browser)).await?.fails(503, "retry")?;
     let shown = client.ask(&["connector", "resume", "shop"])?;
     assert!(shown["rows"] == 0 && shown["rejected"] == 0, "{shown}");
-    assert_eq!(shown["refused_requests"], 4);
+    assert_eq!(shown["refused"], 4);
     assert!(shown["warnings"].to_string().contains("refused"), "{shown}");
 
     browser

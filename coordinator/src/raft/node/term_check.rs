@@ -25,6 +25,12 @@ impl RaftNode {
         }
     }
 
+    /// The last entry in this node's log, which may not be committed yet.
+    pub(crate) fn last_log_index(&self) -> LogIndex {
+        let metrics = self.raft().metrics();
+        LogIndex(metrics.borrow_watched().last_log_index.unwrap_or(0))
+    }
+
     /// Lets this node stand for election only if its log reaches `index`, or if it is the only
     /// voter. Returns whether it may.
     pub(crate) fn campaign_from(&self, index: LogIndex) -> bool {

@@ -9,6 +9,7 @@ use tagma_core::{
     catalog::{Command, RecordChange, copy_held},
     message,
     schema::Name,
+    time::MICROS_PER_SECOND,
 };
 use tagma_load::connector::{
     ConnectorDocument, ConnectorMonitor, ConnectorState, ConnectorStatus, ResetRequest, RunRequest,
@@ -16,6 +17,7 @@ use tagma_load::connector::{
 
 use super::{JobFactory, StoredConnector, documents::check_change, inbound::Inboxes, secrets};
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
     service::Context,
@@ -60,11 +62,12 @@ pub(crate) fn status(context: &Context, connector: &StoredConnector) -> Connecto
         }
         status.synced = status.synced.max(Some(run.started));
     }
-    // A stranger's request must not hide an error of the settings.
+    // A stranger's request must not hide a lasting or recent error of the connector.
     let failing = [ConnectorState::Failed, ConnectorState::Retrying];
-    if !failing.contains(&status.state) {
+    let is_old = |(time, _): &(i64, Message)| now_micros() - time > 3_600 * MICROS_PER_SECOND;
+    if !failing.contains(&status.state) && status.last_error.as_ref().is_none_or(is_old) {
         let refusal = Inboxes::shared(context).last_refusal(&connector.document.name);
-        status.last_error = refusal.or(status.last_error);
+        status.last_error = refusal.max(status.last_error);
     }
     // A resolved error may quote a row of a person who has since been erased.
     let catalog = context.catalog();

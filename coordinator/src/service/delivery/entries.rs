@@ -197,10 +197,8 @@ pub(super) fn parse_position(position: &str) -> Result<(LogIndex, AsOf)> {
 async fn reader_at(context: Context, position: &str) -> Result<PeopleReader> {
     let (index, as_of) = parse_position(position)?;
     let read = ReadRequest {
-        index: Some(index),
-        as_of: Some(as_of),
         at_least: Some(index),
-        ..ReadRequest::default()
+        ..ReadRequest::at_moment(index, as_of)
     };
     PeopleReader::at(context, &read).await
 }

@@ -174,9 +174,8 @@ impl ListService {
             return Ok((name, list));
         }
         let read = ReadRequest {
-            index: Some(index),
             at_least: Some(index),
-            ..ReadRequest::default()
+            ..ReadRequest::at_index(index)
         };
         let point = ReadPoint::resolve(&self.context, &read).await?;
         let bound = point.bind_saved(&[&Expr::List(name.clone())])?;

@@ -58,8 +58,11 @@ pub(in crate::service) async fn find(context: &Context, name: &str) -> Result<Sa
 pub(crate) async fn draft(context: &Context, json: &str) -> Result<Arc<PreparedSlot>> {
     // A draft needs `count`, because its audiences can be any expressions.
     context.caller.require(Permission::Count)?;
-    let document = SlotDocument::from_json(json)?;
+    let mut document = SlotDocument::from_json(json)?;
     let catalog = context.catalog();
+    if let Some(old) = SavedSlot::find(&catalog, document.name.as_str())? {
+        document.keep_draws_of(&old.document);
+    }
     check(context, &document, &ApplyDocuments::default(), None).await?;
     PreparedSlot::compile(context, &catalog, document, None).await
 }

@@ -183,8 +183,15 @@ impl SlotDocument {
         for (position, offer) in sorted.iter_mut().enumerate() {
             offer.priority = Some(self.priority(position));
         }
-        let old_position = |name: &Name| old.offers.iter().position(|one| one.name == *name);
-        sorted.sort_by_key(|offer| old_position(&offer.name).unwrap_or(usize::MAX));
+        let is_removed = |name: &Name| self.offers.iter().all(|one| one.name != *name);
+        let mut vacant = Vec::from_iter(0..old.offers.len());
+        vacant.retain(|&at| is_removed(&old.offers[at].name));
+        // A new offer takes the place of a removed one, so that the others keep their people.
+        sorted.sort_by_cached_key(|offer| {
+            let own = old.offers.iter().position(|one| one.name == offer.name);
+            let mut places = vacant.extract_if(.., |at| Some(old.priority(*at)) == offer.priority);
+            own.or_else(|| places.next()).unwrap_or(usize::MAX)
+        });
         for position in 0..self.offers.len() {
             let priority = Some(self.priority(position));
             let next = sorted.extract_if(.., |one| one.priority == priority).next();

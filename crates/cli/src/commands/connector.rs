@@ -256,7 +256,7 @@ fn fields(one: &Connector) -> [(&'static str, Json); 19] {
         ("rows", json!(one.rows)),
         ("rejected", json!(one.rejected)),
         ("suppressed", json!(one.suppressed)),
-        ("refused_requests", json!(one.refused_requests)),
+        ("refused", json!(one.refused_requests)),
         ("position", json!(text(&one.position))),
         ("backlog", json!(one.backlog)),
         ("lag_seconds", json!(one.lag_ms.map(|ms| ms as f64 / 1e3))),

@@ -183,9 +183,8 @@ async fn check_table(
     let mut check = stored.clone();
     for span in spans {
         let read = ReadRequest {
-            index: Some(span.through),
             at_least: Some(span.through),
-            ..ReadRequest::default()
+            ..ReadRequest::at_index(span.through)
         };
         let point = ReadPoint::resolve(context, &read).await?;
         let Some(comparison) = Comparison::new(context, &point, table, span) else {

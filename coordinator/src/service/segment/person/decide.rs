@@ -37,6 +37,7 @@ pub(crate) const SLOTS_MAX: usize = 20;
 
 /// How long after a write decisions wait for it. A stalled shard must not delay every page.
 const WRITE_WAIT_MICROS: i64 = 1_000_000;
+const COMMIT_WAIT: Duration = Duration::from_millis(100);
 
 /// A slot, compiled for one state of the definitions.
 pub(crate) struct PreparedSlot {
@@ -148,7 +149,9 @@ pub(crate) async fn decide(
 ) -> Result<Decisions> {
     let name = (!person.is_empty()).then(|| PersonName::parse(person));
     let names = Vec::from_iter(name.transpose()?);
-    await_writes(context, slots).await;
+    if !names.is_empty() && slots.iter().any(|one| !one.live_tables.is_empty()) {
+        await_writes(context, slots).await;
+    }
     // Wait for the slots' revisions, so that the tags and the outcomes table that were applied with
     // them are readable.
     let served = *context.served.watch().borrow();
@@ -194,6 +197,11 @@ pub(crate) async fn decide(
 
 /// Waits until the committed rows that `slots` read are served. Other writes cause no wait.
 async fn await_writes(context: &Context, slots: &[Arc<PreparedSlot>]) {
+    if !context.raft.leadership().borrow().is_leader {
+        // The leader acknowledges a write before its followers learn of the commit.
+        let received = context.raft.last_log_index();
+        let _uncommitted = context.applied_at(received, COMMIT_WAIT).await;
+    }
     let served = *context.served.watch().borrow();
     let catalog = context.catalog();
     let Some((_, oldest)) = catalog.stamps.get_next(&served.next()) else {

@@ -94,7 +94,7 @@ fn reordering_equal_offers_changes_no_draw() {
     };
     let mut reordered = slot(["new", "a", "b"]);
     reordered.keep_draws_of(&slot(["b", "gone", "a"]));
-    assert_eq!(reordered, slot(["b", "a", "new"]));
+    assert_eq!(reordered, slot(["b", "new", "a"]));
 }
 
 #[test]

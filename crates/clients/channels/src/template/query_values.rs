@@ -56,7 +56,7 @@ fn ends_url(character: char) -> bool {
 fn ends_in_query_value(word: &str) -> bool {
     word.split_once('?').is_some_and(|(address, query)| {
         let parameter = query.rsplit('&').next().unwrap_or_default();
-        address.contains('/') && parameter.contains('=')
+        (address.contains("://") || address.starts_with('/')) && parameter.contains('=')
     })
 }
 
@@ -83,7 +83,7 @@ mod tests {
                 "https://a.cn/?q=A&B，A&B",
             ),
             ("/search?q={{ v }}", "/search?q=A%26B"),
-            ("why?x={{ v }}", "why?x=A&B"),
+            ("Y/N?x={{ v }}", "Y/N?x=A&B"),
         ] {
             let text = engine.render_str(&with_encoding(source), minijinja::context!(v => "A&B"));
             assert_eq!(text.unwrap(), expected);
