@@ -89,4 +89,5 @@ mod template_mapping;
 mod transport;
 mod undo;
 mod uploads;
+mod visit_writer;
 mod web;

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_tests::harness::{Client, Cluster, PATIENCE, Server, wait_for_ok, wait_until};
 
-use super::writer::Writer;
+use super::writer::{finish_writer, start_writer};
 
 #[test]
 fn a_cluster_grows_to_five_replaces_a_lost_one_and_shrinks() -> Result<()> {
@@ -17,7 +17,7 @@ fn a_cluster_grows_to_five_replaces_a_lost_one_and_shrinks() -> Result<()> {
 
 fn live_through(cluster: &mut Cluster) -> Result<()> {
     let (client, first) = (cluster.client().clone(), cluster.url_of(1)?);
-    let writer = Writer::start(cluster, first)?;
+    let writer = start_writer(cluster, first)?;
     for id in 2..=5 {
         let url = cluster.start_another_coordinator()?;
         let added = change(&client, &["add-coordinator", &url])?;
@@ -25,7 +25,7 @@ fn live_through(cluster: &mut Cluster) -> Result<()> {
             added["id"] == id && added["membership"] == "voter",
             "{added}"
         );
-        writer.goes_on()?;
+        writer.continues()?;
     }
     ensure!(voters(&client)? == [1, 2, 3, 4, 5]);
 
@@ -33,18 +33,18 @@ fn live_through(cluster: &mut Cluster) -> Result<()> {
     cluster.kill_coordinator(3)?;
     cluster.empty_coordinator(3)?;
     cluster.restart_coordinator(3)?;
-    writer.goes_on()?;
+    writer.continues()?;
     let replaced = change(&client, &["replace-coordinator", "3"])?;
     ensure!(replaced["id"] == 6, "{replaced}");
     ensure!(voters(&client)? == [1, 2, 4, 5, 6]);
 
     for id in ["5", "6"] {
         change(&client, &["remove-coordinator", id])?;
-        writer.goes_on()?;
+        writer.continues()?;
     }
     ensure!(voters(&client)? == [1, 2, 4]);
     says_that_it_was_removed(&cluster.client_of(5)?)?;
-    writer.finish(&client)?;
+    finish_writer(writer, &client)?;
 
     // The worker was told of the first one alone.
     let counted = client.count("TRUE")?;
@@ -73,9 +73,9 @@ fn use_a_learner(cluster: &mut Cluster) -> Result<()> {
     ensure!(added["membership"] == "learner", "{added}");
     let learner = cluster.client_of(2)?;
     learner.until_done(&["count", "TRUE", "--linearizable"])?;
-    let writer = Writer::start(cluster, url)?;
-    writer.goes_on()?;
-    writer.finish(&learner)?;
+    let writer = start_writer(cluster, url)?;
+    writer.continues()?;
+    finish_writer(writer, &learner)?;
     let found = learner.ask(&["identity", "resolve", "crm_id:C1"])?;
     let known = client.ask(&["identity", "resolve", "crm_id:C1"])?;
     ensure!(

@@ -4,7 +4,11 @@
 use anyhow::Result;
 use tagma_tests::harness::{Cluster, wait_for_ok};
 
-use super::{moves::owns_something, steady::Steady, writer::Writer};
+use super::{
+    moves::owns_something,
+    steady::Steady,
+    writer::{finish_writer, start_writer},
+};
 use crate::shop::{Expected, check, define};
 
 #[test]
@@ -15,15 +19,15 @@ fn a_rolling_restart_fails_no_write() -> Result<()> {
 }
 
 fn live_through(cluster: &mut Cluster) -> Result<()> {
-    let writer = Writer::start(cluster, cluster.url_of(2)?)?;
+    let writer = start_writer(cluster, cluster.url_of(2)?)?;
     // Whoever leads is among them, and may be so more than once.
     for id in 1..=3 {
-        writer.turn_to(cluster.url_of(id % 3 + 1)?)?;
+        writer.connect_to(cluster.url_of(id % 3 + 1)?)?;
         cluster.stop_coordinator(id)?;
-        writer.goes_on()?;
+        writer.continues()?;
         restart_coordinator(cluster, id)?;
     }
-    writer.finish(cluster.client())
+    finish_writer(writer, cluster.client())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,8 +8,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Client, PATIENCE, wait_until};
 
-use super::load::{DEFINITIONS, Load};
+use super::load::start_load;
 use super::pods::Pods;
+use crate::visit_writer::{VISITS, VisitWriter};
 
 #[test]
 fn pods_come_and_go_without_a_failed_query_or_a_lost_row() -> Result<()> {
@@ -24,10 +25,10 @@ fn run(pods: &mut Pods) -> Result<()> {
     scale(&client, "--coordinators=1 --workers=3 --wait")?;
     client.ask(&["cluster", "replicate", "2"])?;
     let definitions = pods.path("visits.yaml");
-    fs::write(&definitions, DEFINITIONS)?;
+    fs::write(&definitions, VISITS)?;
     client.ask(&["apply", "-f", &definitions])?;
 
-    let load = Load::start(pods.url("c-0"));
+    let load = start_load(pods.url("c-0"));
     let outcome = grow(pods, &client, &load)
         .and_then(|()| shrink(pods, &client, &load))
         .and_then(|()| grow_again(pods, &client, &load))
@@ -40,7 +41,7 @@ fn run(pods: &mut Pods) -> Result<()> {
 }
 
 /// Coordinators 1 → 3 → 5 and workers 3 → 5. Then the leader's pod is deleted and re-created.
-fn grow(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
+fn grow(pods: &mut Pods, client: &Client, load: &VisitWriter) -> Result<()> {
     scale(client, "--coordinators=3 --workers=5")?;
     // `--peers` does not list the last two pods, and they wait until the size includes them.
     pods.peers = 3;
@@ -59,7 +60,7 @@ fn grow(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
 }
 
 /// Coordinators 5 → 3 and workers 5 → 2, while the client is connected to a surplus pod.
-fn shrink(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
+fn shrink(pods: &mut Pods, client: &Client, load: &VisitWriter) -> Result<()> {
     let surplus = Client::new(&pods.url("c-4"));
     scale(&surplus, "--coordinators=3 --workers=2")?;
     wait_until("only the declared nodes are members", || {
@@ -79,7 +80,7 @@ fn shrink(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
 }
 
 /// Coordinators 3 → 5 and workers 2 → 4, from removed pods that still run or kept their volumes.
-fn grow_again(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
+fn grow_again(pods: &mut Pods, client: &Client, load: &VisitWriter) -> Result<()> {
     scale(client, "--coordinators=5 --workers=4")?;
     let exit = pods.process("c-4")?.wait()?;
     ensure!(exit.code() == Some(1), "{exit}");
@@ -97,7 +98,7 @@ fn grow_again(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
     load.continues()
 }
 
-fn lose_a_volume(pods: &mut Pods, client: &Client, load: &Load) -> Result<()> {
+fn lose_a_volume(pods: &mut Pods, client: &Client, load: &VisitWriter) -> Result<()> {
     // Killing the leader would leave the outcome of a write unknown, which is not `UNAVAILABLE`.
     let leads = client.status()?["leader"] == coordinators(client)?[&1];
     let (ordinal, name) = if leads { (2, "c-2") } else { (1, "c-1") };

@@ -14,22 +14,14 @@ use tagma_tests::harness::Server;
 use tagma_tests::harness::open_channel;
 use tonic::Code;
 
-type Client = ingest_service_client::IngestServiceClient;
+use crate::visit_writer::VISITS;
 
-const TABLE: &str = "table: visits
-kind: events
-identifiers: {crm_id: who}
-columns: {page: text}
----
-identifier: crm_id
-normalize: none
-priority: 1
-";
+type Client = ingest_service_client::IngestServiceClient;
 
 #[test]
 fn writes_that_overtake_are_taken_in_order_and_gaps_are_refused() -> Result<()> {
     let server = Server::start()?;
-    server.apply(TABLE)?;
+    server.apply(VISITS)?;
     let endpoint = server.client().endpoint().to_owned();
     let indexes = tokio::runtime::Runtime::new()?.block_on(overtake(endpoint))?;
     assert!(indexes.is_sorted(), "{indexes:?}");
