@@ -142,12 +142,7 @@ impl Survey {
         let parsed = through_text(&question.expr).map_err(differs)?;
         let parsed = through_wire(parsed).map_err(differs)?;
         through_wire(question.expr.clone()).map_err(differs)?;
-        let moment = Moment {
-            world,
-            index,
-            as_of,
-            zone,
-        };
+        let moment = Moment::of(world, question);
         let plan = scope::plan(moment, &(self.rewrite)(parsed));
         let plan = plan.map_err(|error| differs(format!("bind: {error:?}")))?;
         for cluster in clusters {

@@ -15,15 +15,6 @@ use crate::{
     seeds::{Named, Run, command},
 };
 
-fn moment<'w>(world: &'w World, question: &Question) -> Moment<'w> {
-    Moment {
-        world,
-        index: question.index,
-        as_of: question.as_of,
-        zone: question.zone,
-    }
-}
-
 /// A world whose tags have values at its last index, and a question's surroundings there.
 fn last_moment(world: &World) -> Question {
     let mut question = Generator::new(world, 1, Coverage::default()).question();
@@ -78,7 +69,7 @@ fn errors_of_values_are_errors_if_somebody_alive_has_them() {
             } = question;
             let expected = world.evaluate(&expr, index, as_of, zone);
             assert_eq!(expected.is_err(), fails, "{text}: {expected:?}");
-            let plan = plan(moment(&world, &question), &expr).expect("binds");
+            let plan = plan(Moment::of(&world, &question), &expr).expect("binds");
             for shards in [1, 3] {
                 let found = Cluster::new(&world, shards).members(&plan, index);
                 match (&expected, found) {
@@ -128,7 +119,10 @@ fn what_has_no_meaning_is_refused_before_it_is_evaluated() {
             index, as_of, zone, ..
         } = question;
         assert!(world.evaluate(&expr, index, as_of, zone).is_err(), "{text}");
-        assert!(plan(moment(&world, &question), &expr).is_err(), "{text}");
+        assert!(
+            plan(Moment::of(&world, &question), &expr).is_err(),
+            "{text}"
+        );
     }
     for text in [
         "age = NULL",
@@ -153,7 +147,7 @@ fn a_date_without_a_midnight_fails_only_where_it_is_evaluated() {
         for (guard, fails) in [("age <> age", false), ("age = age", true)] {
             let text = format!("CASE WHEN {guard} THEN \"timestamp\" {test} ELSE FALSE END");
             let expr = parse(&text).expect("parses");
-            let plan = plan(moment(&world, &question), &expr).expect("is valid");
+            let plan = plan(Moment::of(&world, &question), &expr).expect("is valid");
             let found = cluster.members(&plan, question.index);
             assert_eq!(found.is_err(), fails, "{text}");
             let expected = world.evaluate(&expr, question.index, question.as_of, question.zone);
@@ -180,7 +174,7 @@ fn a_constant_that_decides_a_set_skips_the_other_operands() {
         for (left, right) in [(failing, other), (other, failing)] {
             let text = format!("{left} {operator} {right}");
             let expr = parse(&text).expect("parses");
-            let plan = plan(moment(&world, &question), &expr).expect("binds");
+            let plan = plan(Moment::of(&world, &question), &expr).expect("binds");
             let found = cluster.members(&plan, question.index);
             assert_eq!(found.ok().map(|people| people.len()), expected, "{text}");
         }
@@ -214,7 +208,7 @@ fn random_errors_are_errors_and_branches_that_are_not_taken_do_no_harm() {
             };
             asked += 1;
             let expr = question.expr.normalized();
-            let found = plan(moment(&world, &question), &expr).map_err(|e| format!("{e:?}"));
+            let found = plan(Moment::of(&world, &question), &expr).map_err(|e| format!("{e:?}"));
             let found = found.and_then(|plan| {
                 let members = cluster.members(&plan, question.index);
                 members.map_err(|error| format!("{error:?}"))

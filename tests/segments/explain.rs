@@ -34,15 +34,6 @@ fn each_question(test: &str, ask: impl Fn(&World, &Cluster, &Question, &mut StdR
     }
 }
 
-fn moment<'w>(world: &'w World, question: &Question) -> Moment<'w> {
-    Moment {
-        world,
-        index: question.index,
-        as_of: question.as_of,
-        zone: question.zone,
-    }
-}
-
 #[test]
 fn waterfalls_equal_the_oracle() {
     each_question(
@@ -55,7 +46,7 @@ fn waterfalls_equal_the_oracle() {
                 .waterfall(&question.expr, index, as_of, zone)
                 .expect("audited");
             let parts = conjuncts(&question.expr);
-            let bound = plans(moment(world, question), &parts).expect("binds");
+            let bound = plans(Moment::of(world, question), &parts).expect("binds");
             let plan = bound.plan(0).expect("at least one conjunct");
             let steps = cluster
                 .steps(&plan, &bound.predicates, index)
@@ -77,7 +68,7 @@ fn explanations_of_persons_equal_the_oracle() {
             let people: Vec<OneId> = world.people.keys().copied().collect();
             let person = people[rng.random_range(0..people.len())];
             let parts = leaves(&question.expr);
-            let bound = plans(moment(world, question), &parts).expect("binds");
+            let bound = plans(Moment::of(world, question), &parts).expect("binds");
             let Some(plan) = bound.plan(0) else {
                 return;
             };

@@ -13,7 +13,7 @@ use tagma_core::{
     time::zone,
 };
 use tagma_tests::{
-    generate::{Coverage, Generator, Question, WorldShape, random_world},
+    generate::{Coverage, Generator, WorldShape, random_world},
     oracle::{Figures, Groups, Part, World, discovery_rates, figures},
 };
 
@@ -58,14 +58,12 @@ fn scene<'w>(
     audiences: usize,
 ) -> Scene<'w> {
     let first = generator.question();
-    let Question {
-        index, as_of, zone, ..
-    } = first;
+    let moment = Moment::of(world, &first);
     let (mut exprs, mut members) = (vec![first.expr.normalize()], vec![first.members]);
     while exprs.len() < audiences {
         // Drawn for another moment, where it may be an error now.
         let expr = generator.question().expr.normalize();
-        if let Ok(people) = world.audit(&expr, index, as_of, zone) {
+        if let Ok(people) = world.audit(&expr, moment.index, moment.as_of, moment.zone) {
             exprs.push(expr);
             members.push(people);
         }
@@ -73,12 +71,7 @@ fn scene<'w>(
     Scene {
         world,
         clusters,
-        moment: Moment {
-            world,
-            index,
-            as_of,
-            zone,
-        },
+        moment,
         exprs,
         members,
     }

@@ -35,12 +35,7 @@ fn law(test: &str, law: impl Fn(&dyn Fn(Expr) -> People, Expr, Expr, People)) {
             if world.audit(&second.expr, index, as_of, zone).is_err() {
                 continue;
             }
-            let moment = Moment {
-                world: &world,
-                index,
-                as_of,
-                zone,
-            };
+            let moment = Moment::of(&world, &first);
             let ask = |expr: Expr| {
                 let plan = plan(moment, &expr.normalize());
                 let members = cluster.members(&plan.expect("binds"), index);

@@ -6,7 +6,7 @@ use tagma_core::{
     schema::{Name, TableSchema},
     segment::{BindError, Bound, Expr, Plan, SavedSegment, Scope, TagSlot, bind, bind_many},
 };
-use tagma_tests::oracle::World;
+use tagma_tests::{generate::Question, oracle::World};
 
 use crate::rows::schema;
 
@@ -17,6 +17,18 @@ pub(crate) struct Moment<'w> {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
     pub(crate) zone: Tz,
+}
+
+impl<'w> Moment<'w> {
+    /// The moment at which `question` is asked.
+    pub(crate) fn of(world: &'w World, question: &Question) -> Self {
+        Self {
+            world,
+            index: question.index,
+            as_of: question.as_of,
+            zone: question.zone,
+        }
+    }
 }
 
 /// The plan of an expression.

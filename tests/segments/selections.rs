@@ -165,12 +165,7 @@ fn check(world: &World, cluster: &Cluster, question: &Question, rng: &mut StdRng
         zone,
         ..
     } = *question;
-    let moment = Moment {
-        world: &world,
-        index,
-        as_of,
-        zone,
-    };
+    let moment = Moment::of(&world, question);
     let mut parts = vec![expr];
     parts.extend(conjuncts(expr));
     let steps = parts.len();
