@@ -82,6 +82,11 @@ fn load_at(shop: &Shop, table: &str, header: &str, at: i64, rows: &str) -> Resul
     shop.load(table, &format!("{header},at\n{rows}")).map(drop)
 }
 
+fn export(shop: &Shop, at: i64, rows: &str) -> Result<()> {
+    let header = "member_no,id,line,status,paid,sku";
+    load_at(shop, "export", header, at, rows)
+}
+
 fn sales(shop: &Shop, at: i64, rows: &str) -> Result<()> {
     load_at(shop, "sales", "member_no,id,status,paid", at, rows)
 }
@@ -195,15 +200,7 @@ fn an_entry_follows_its_order_and_its_lines() -> Result<()> {
 fn the_lines_of_a_flat_order_have_the_status_of_its_first_row() -> Result<()> {
     with_shop(|shop| {
         let at = now()?;
-        let load = |rows| {
-            load_at(
-                shop,
-                "export",
-                "member_no,id,line,status,paid,sku",
-                at,
-                rows,
-            )
-        };
+        let load = |rows| export(shop, at, rows);
         shop.apply(FLAT)?;
         start(shop, "table: flat, where: sku = 'tea'", GATE)?;
         load("M0,a,1,paid,20,cup M0,a,2,,,tea M1,b,1,paid,20,cup M1,b,2,,,tea")?;
@@ -220,15 +217,7 @@ fn the_lines_of_a_flat_order_have_the_status_of_its_first_row() -> Result<()> {
 fn lines_in_a_log_start_a_journey_when_the_row_of_their_order_arrives() -> Result<()> {
     with_shop(|shop| {
         let at = now()?;
-        let load = |rows| {
-            load_at(
-                shop,
-                "export",
-                "member_no,id,line,status,paid,sku",
-                at,
-                rows,
-            )
-        };
+        let load = |rows| export(shop, at, rows);
         let keyed = "kind: keyed\nkey: [id, line]\nkey_scope: table";
         shop.apply(&FLAT.replace(keyed, "kind: events"))?;
         start(shop, "table: flat, where: sku = 'tea'", "")?;

@@ -6,7 +6,7 @@ use tagma_tests::harness::{Gates, Server, wait_until};
 
 use super::shop::Shop;
 
-const SPENT: &str = "
+pub(super) const SPENT: &str = "
 tag: spent
 refresh: manual
 kind: int

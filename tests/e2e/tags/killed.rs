@@ -4,14 +4,7 @@ use anyhow::{Context, Result, ensure};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::{Server, wait_until};
 
-use super::shop::Shop;
-
-const SPENT: &str = "
-tag: spent
-refresh: manual
-kind: int
-sql: SELECT oneid, CAST(sum(amount) AS BIGINT) AS value FROM orders GROUP BY oneid
-";
+use super::{cancel::SPENT, shop::Shop};
 
 /// What nothing names is deleted at once, not an hour later.
 const FLAGS: [&str; 6] = [

@@ -9,7 +9,7 @@ use tagma_fake_channels::{
     smtp::{Mail, Mailboxes, SmtpServer, reports},
 };
 
-use crate::support::{batch, failed, open, rejected};
+use crate::support::{batch, failed, open, post, rejected};
 
 const ANN: &str = "ann@example.com";
 
@@ -37,15 +37,6 @@ async fn sent_mail() -> (Arc<dyn Channel>, Mail) {
     send(&*channel).await.expect("a working server");
     let mail = server.state().received.remove(0);
     (channel, mail)
-}
-
-fn post(body: &str) -> Callback {
-    Callback {
-        method: "POST".to_owned(),
-        query: "token=t0+ken".to_owned(),
-        body: body.into(),
-        ..Callback::default()
-    }
 }
 
 fn owned(text: &str) -> Option<String> {

@@ -12,7 +12,7 @@ use tagma_fake_channels::{
     gateway::{Gateway, twilio_receipt, twilio_reply},
 };
 
-use crate::support::{batch, failed, open};
+use crate::support::{batch, failed, open, post};
 
 const ANN: &str = "+14155550100";
 
@@ -26,15 +26,6 @@ fn twilio(server: &Server<Gateway>) -> Arc<dyn Channel> {
         "account_sid": "AC1", "auth_token": "env:T", "from": "Shop", "endpoint": server.url(),
     });
     with_token("twilio_sms", settings)
-}
-
-fn post(body: &str) -> Callback {
-    Callback {
-        method: "POST".to_owned(),
-        query: "token=t0+ken".to_owned(),
-        body: body.into(),
-        ..Callback::default()
-    }
 }
 
 /// The senders of the replies that are refusals.

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::SystemTime};
 
 use serde_json::Value;
 use tagma_channels::{
-    Batch, Channel, ChannelError, Environment, Member, Message, SetChange, Status,
+    Batch, Callback, Channel, ChannelError, Environment, Member, Message, SetChange, Status,
 };
 use tagma_core::id::OneId;
 
@@ -87,5 +87,15 @@ pub(crate) fn rejected<T: std::fmt::Debug>(result: Result<T, ChannelError>) -> S
     match result {
         Err(ChannelError::Rejected(text)) => ChannelError::rejection_code(&text).to_owned(),
         other => panic!("not a rejection: {other:?}"),
+    }
+}
+
+/// A callback with the token `t0 ken`.
+pub(crate) fn post(body: &str) -> Callback {
+    Callback {
+        method: "POST".to_owned(),
+        query: "token=t0+ken".to_owned(),
+        body: body.into(),
+        ..Callback::default()
     }
 }
