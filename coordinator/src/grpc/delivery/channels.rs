@@ -2,7 +2,7 @@
 
 use std::future::{Ready, ready};
 
-use tagma_channels::{AddressType, FieldInfo, FieldType, KindInfo, Mode, Secret, SecretValues};
+use tagma_channels::{FieldInfo, KindInfo, Mode, Secret, SecretValues};
 use tagma_core::{
     Message, OneId,
     access::Permission,
@@ -307,14 +307,7 @@ fn channel(view: ChannelView) -> pb::Channel {
 }
 
 fn kind(info: &KindInfo) -> pb::ChannelKind {
-    let address_type = match info.address {
-        AddressType::Any => "any",
-        AddressType::Phone => "phone",
-        AddressType::Email => "email",
-        AddressType::ServiceId => "service_id",
-        AddressType::WecomContact => "wecom_contact",
-        AddressType::Staff => "staff",
-    };
+    let address_type: &str = info.address.into();
     pb::ChannelKind {
         name: info.name.to_owned(),
         mode: mode(info.mode == Mode::Sync),
@@ -329,12 +322,7 @@ fn kind(info: &KindInfo) -> pb::ChannelKind {
 }
 
 fn field(info: &FieldInfo) -> pb::ChannelField {
-    let field_type = match info.field_type {
-        FieldType::Text => "text",
-        FieldType::Integer => "integer",
-        FieldType::Bool => "bool",
-        FieldType::Map => "map",
-    };
+    let field_type: &str = info.field_type.into();
     pb::ChannelField {
         name: info.name.to_owned(),
         required: info.required,

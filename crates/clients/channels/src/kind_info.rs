@@ -119,7 +119,8 @@ pub enum Mode {
 }
 
 /// What the address of a channel holds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum AddressType {
     /// Any string; by default the OneID.
     Any,
@@ -136,7 +137,8 @@ pub enum AddressType {
 }
 
 /// The JSON type of a field.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum FieldType {
     /// A string. A number is accepted as its digits.
     Text,
