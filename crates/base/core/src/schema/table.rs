@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt,
     sync::Arc,
 };
 
@@ -159,8 +158,9 @@ impl DateOrder {
 }
 
 /// Type of a stored column.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum ColumnType {
     /// `true` or `false`.
     Bool,
@@ -169,6 +169,7 @@ pub enum ColumnType {
     /// Float64; never NaN or infinite.
     Float,
     /// Decimal128.
+    #[strum(to_string = "decimal({precision},{scale})")]
     Decimal {
         /// Digits, 1 to 38.
         precision: u8,
@@ -181,20 +182,6 @@ pub enum ColumnType {
     Date,
     /// UTC microseconds, years 1 to 9999.
     Timestamp,
-}
-
-impl fmt::Display for ColumnType {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Bool => f.write_str("bool"),
-            Self::Int => f.write_str("int"),
-            Self::Float => f.write_str("float"),
-            Self::Decimal { precision, scale } => write!(f, "decimal({precision},{scale})"),
-            Self::Text => f.write_str("text"),
-            Self::Date => f.write_str("date"),
-            Self::Timestamp => f.write_str("timestamp"),
-        }
-    }
 }
 
 impl ColumnType {

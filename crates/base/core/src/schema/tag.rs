@@ -16,8 +16,9 @@ use crate::{
 };
 
 /// The type of a tag's values.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum TagKind {
     /// `true` or `false`.
     Bool,
@@ -28,6 +29,7 @@ pub enum TagKind {
     /// Int64.
     Int,
     /// A decimal number, stored as an Int64 that is scaled by 10 to the power of `scale`.
+    #[strum(to_string = "decimal({precision},{scale})")]
     Decimal {
         /// Digits, 1 to 18.
         precision: u8,
@@ -61,21 +63,6 @@ impl TagKind {
             Self::Decimal { scale, .. } => ValueType::Decimal(scale),
             Self::Date => ValueType::Date,
             Self::Timestamp => ValueType::Timestamp,
-        }
-    }
-}
-
-impl fmt::Display for TagKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Bool => f.write_str("bool"),
-            Self::Category => f.write_str("category"),
-            Self::Set => f.write_str("set"),
-            Self::Int => f.write_str("int"),
-            Self::Decimal { precision, scale } => write!(f, "decimal({precision},{scale})"),
-            Self::Date => f.write_str("date"),
-            Self::Timestamp => f.write_str("timestamp"),
-            Self::Text => f.write_str("text"),
         }
     }
 }

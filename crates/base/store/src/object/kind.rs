@@ -2,31 +2,38 @@
 //!
 //! Owns the numbers, which are persisted: add to them, never change one.
 
-use std::fmt;
-
 /// Kind of a stored object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray, strum::Display,
+)]
 #[repr(u16)]
+#[strum(serialize_all = "snake_case")]
 pub enum ObjectKind {
     /// One entry of the journal: a section per affected shard, and its identity layer, if any.
     Journal = 1,
     /// Tag sections of one shard, or several small runs.
     Pack = 2,
     /// The sections of one published tag version.
+    #[strum(to_string = "tag manifest")]
     TagManifest = 3,
     /// The runs and live state of one shard.
+    #[strum(to_string = "shard manifest")]
     ShardManifest = 4,
     /// Flushed or compacted rows of one shard and table.
     Run = 5,
     /// One file of the identity map.
+    #[strum(to_string = "identity map")]
     IdentityMap = 6,
     /// The files that make up an identity map at one index.
+    #[strum(to_string = "identity checkpoint")]
     IdentityCheckpoint = 7,
     /// The catalog at one index.
+    #[strum(to_string = "catalog snapshot")]
     CatalogSnapshot = 8,
     /// The entries of a static list.
     List = 9,
     /// Precomputed values of a global tag, stored for a shard to read.
+    #[strum(to_string = "tag rows")]
     TagRows = 10,
     /// The marker that a cluster uses this store.
     Cluster = 11,
@@ -35,6 +42,7 @@ pub enum ObjectKind {
     /// Per-person state of a delivery, a campaign or a channel.
     Delivery = 13,
     /// One entry of the erasure log, or a list of its keys.
+    #[strum(to_string = "erasure log")]
     ErasureLog = 14,
     /// An archived catalog or range of the Raft log, or other state of the archive.
     Archive = 15,
@@ -55,33 +63,6 @@ impl ObjectKind {
             .iter()
             .copied()
             .find(|kind| kind.number() == number)
-    }
-
-    /// The stable name in messages and metrics.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Journal => "journal",
-            Self::Pack => "pack",
-            Self::TagManifest => "tag manifest",
-            Self::ShardManifest => "shard manifest",
-            Self::Run => "run",
-            Self::IdentityMap => "identity map",
-            Self::IdentityCheckpoint => "identity checkpoint",
-            Self::CatalogSnapshot => "catalog snapshot",
-            Self::List => "list",
-            Self::TagRows => "tag rows",
-            Self::Cluster => "cluster",
-            Self::Audit => "audit",
-            Self::Delivery => "delivery",
-            Self::ErasureLog => "erasure log",
-            Self::Archive => "archive",
-        }
-    }
-}
-
-impl fmt::Display for ObjectKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 
