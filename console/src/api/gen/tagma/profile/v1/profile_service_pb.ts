@@ -1122,7 +1122,7 @@ export type ListedPerson = Message<"tagma.profile.v1.ListedPerson"> & {
   name: string;
 
   /**
-   * The phone number that matched, or else the newest. It is masked for every caller. Empty: none
+   * The phone number that matched, or the current one. It is masked for every caller. Empty: none
    * is stored.
    *
    * @generated from field: string phone = 3;
