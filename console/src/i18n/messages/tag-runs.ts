@@ -9,7 +9,7 @@ export default {
   run_interrupted: "服务器重启或切换，计算已中断，请重新计算",
   run_ended: "计算 {run} 已经结束",
   no_earlier_version: "标签“{name}”没有更早的版本",
-  no_version_of_day: "标签“{tag}”没有保存 {day} 的值，请先回溯计算该日",
+  no_version_of_day: "标签“{tag}”没有保存 {day} 的值，请先回溯计算该日的这些标签：{tags}",
   run_is_backfill: "已回溯计算 {day} 的标签值，{count} 个标签的当前值保持不变",
   tag_sql_failed: "标签“{tag}”的 SQL 执行出错（{problem}）",
   tag_two_values: "标签“{tag}”对同一位客户算出了多个值，请按客户汇总（{examples}）",

@@ -71,7 +71,7 @@ impl Catalog {
         format!("order-matching/{event}")
     }
 
-    /// [`Self::business_event_defined_at`], unless that definition or a later one has been compared.
+    /// [`Self::business_event_defined_at`], unless that definition or a later one was compared.
     pub fn uncompared_definition(&self, event: &Name, index: LogIndex) -> Option<LogIndex> {
         let defined = self.business_event_defined_at(event.as_str(), index)?;
         let record = self.records.get(&Self::comparison_key(event));
