@@ -46,8 +46,8 @@ struct Supervisor {
     context: Context,
     limits: Arc<OperatorLimits>,
     connect: fn(&Context) -> Connection,
-    /// Creates jobs that are bound to the leader's term. Building its routes is expensive, so it is
-    /// `None` until the first connector starts.
+    /// Creates jobs that are bound to the leader's term. `None` until the first connector starts,
+    /// because the factory's connection is expensive to build.
     factory: Option<JobFactory>,
     jobs: BTreeMap<Name, RunningJob>,
     gauges: SampledGauges,

@@ -52,8 +52,8 @@ const SLICE_VALUES: usize = 256;
 /// Up to this many members of a shard, only the pages with their identifiers are read.
 const FEW_MEMBERS: u64 = 4_096;
 
-/// Spare capacity for encoding a batch, which exceeds the IPC framing and validity bitmap of a
-/// batch of OneIDs.
+/// Extra bytes to reserve when encoding a batch: enough for the IPC framing and the validity
+/// bitmap of a batch of OneIDs.
 const FRAMING_BYTES: usize = PACKED_BATCH_PEOPLE / 4;
 
 /// Which members to list, and which columns to include for each.

@@ -195,7 +195,7 @@ impl Caller {
         self.has_revealed.store(true, Ordering::Relaxed);
     }
 
-    /// Omits the audit record of this request's outcome, because its subject is already recorded.
+    /// Skips the audit record that would be written when this request ends.
     pub(crate) fn skip_outcome(&self) {
         self.skips_outcome.store(true, Ordering::Relaxed);
     }

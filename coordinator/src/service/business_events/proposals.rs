@@ -137,7 +137,7 @@ pub(crate) async fn missing_concepts(context: &Context) -> Result<Vec<ConceptPro
     Box::pin(events::missing_concepts(&host, &snapshot.point.catalog)).await
 }
 
-/// A proposal that an edit can save.
+/// A proposed concept, with its preview and the revision of the definition that it would change.
 pub(crate) struct PreviewedConcept {
     pub(crate) proposal: ConceptProposal,
     /// The revision of the saved definition that the proposal changes.

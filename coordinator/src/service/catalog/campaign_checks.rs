@@ -99,8 +99,8 @@ fn missing_pools(spec: &CampaignSpec, step: &Step, catalog: &Catalog) -> Vec<Pro
     missing.map(problem).map(Problem::invalid).collect()
 }
 
-/// A started campaign keeps the rights of the user who started it. Checks that an edit needs no
-/// right that the caller lacks, and none that this user lacks.
+/// Checks that both the caller and the user who started the campaign have the rights that an edit
+/// needs, because a started campaign runs with that user's rights.
 ///
 /// # Errors
 /// PermissionDenied; Invalid for a tag that cannot be set.

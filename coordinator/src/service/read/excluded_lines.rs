@@ -1,8 +1,8 @@
 //! The SQL that finds the lines which a business event excludes for an unclassified status or a
 //! missing time.
 //!
-//! Each reason for exclusion is a separate filter on one table, with its own aggregation. That lets
-//! scans test dictionary codes or skip whole row groups, without merging runs.
+//! Each reason gets its own filter and aggregation, so scans can test dictionary codes or skip row
+//! groups. A table whose scans must merge runs gets one filter for all reasons.
 
 use tagma_core::{
     business_event::{

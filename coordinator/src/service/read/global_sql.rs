@@ -422,7 +422,7 @@ fn replace_derived(derived: &mut Vec<TableSchema>, tables: impl IntoIterator<Ite
     }
 }
 
-/// Whether the rows of all child tables that `question` may read are with their parents at `index`.
+/// Whether the child rows that `question` may read are known to be with their parents at `index`.
 fn are_children_placed(context: &Context, question: &Question, index: LogIndex) -> bool {
     let tables = question.tables.iter();
     let named = tables.filter(|table| is_named_in(table, &question.sql));

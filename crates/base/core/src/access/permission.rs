@@ -54,7 +54,7 @@ pub enum Permission {
     SetTags,
     /// Send events to a collection endpoint.
     Collect,
-    /// Define, run and delete connectors.
+    /// Define, test and delete connectors. Running one needs [`Self::Load`].
     ManageConnectors,
     /// Erase people, export a person's data, and read erasure receipts.
     Privacy,

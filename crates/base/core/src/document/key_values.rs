@@ -1,6 +1,6 @@
 //! Lists a definition as its document's keys and values, so that two versions can be compared.
 //!
-//! Each definition is destructured in full, so that a key that is added later cannot be forgotten.
+//! Destructuring catches a new field at compile time; lists for `said_by_keys` are updated by hand.
 
 use std::collections::BTreeMap;
 

@@ -39,7 +39,7 @@ pub(super) fn sort_by_code(mut pairs: Vec<(u32, u16)>, max: u32) -> Vec<(u32, u1
     pairs
 }
 
-/// Appends the index of `(code, position)` pairs, sorted, of a chunk of `len` ordinals.
+/// Appends a chunk's value index. `pairs` are sorted `(code, position)`; `len` is the chunk's size.
 pub(super) fn encode(pairs: &[(u32, u16)], len: u32, out: &mut Vec<u8>) {
     let mut entries = Vec::new();
     let mut payloads = Vec::new();

@@ -37,7 +37,7 @@ pub struct RecommendOptions {
     /// Whether a person can get an item that they have bought.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_bought: bool,
-    /// The sentence templates that replace the bare items; `None`: the values are the items.
+    /// Templates that turn each recommended item into a sentence; `None`: the tag holds only items.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reasons: Option<ReasonTexts>,
 }

@@ -41,7 +41,7 @@ pub(super) struct Binder<'a> {
     /// The level-dependent semantics used so far, excluding those in nested segments.
     pub(super) changes: BTreeSet<MeaningChange>,
     slots: Vec<TagSlot>,
-    /// Positions in `slots`, by tag and by its version unless that is the newest.
+    /// Maps a tag and version to its position in `slots`. The newest version is `None`.
     places: BTreeMap<(Name, Option<TagVersion>), usize>,
     nodes: usize,
     /// Bytes of the strings in nested segments so far.

@@ -1,4 +1,4 @@
-//! Values as text.
+//! Prints scalar expressions in the segment language.
 
 use std::fmt::{self, Write};
 
