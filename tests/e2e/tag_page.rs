@@ -76,7 +76,9 @@ fn the_page_about_tags_does_what_it_says() -> Result<()> {
     let expected: Vec<&str> = block("csv expected")?.lines().collect();
     ensure!(rows == expected, "{rows:#?}");
     let shown = server.client().ask(&["tag", "show", "stage"])?;
-    let rules = &shown["versions"][0]["rules"];
+    // The page's run is the oldest version, because a refresh for today follows it.
+    let versions = shown["versions"].as_array().context("no versions")?;
+    let rules = &versions.last().context("no version")?["rules"];
     ensure!(
         rules["unmatched"] == 1 && rules["overlapping"] == 2,
         "{shown}"

@@ -67,7 +67,7 @@ fn a_new_event_is_not_read_until_its_orders_are_matched() -> Result<()> {
     shop.apply(&[&event(&["web", "till"])])?;
     let client = shop.client.with_timeout("15s");
     let reads: [&[&str]; 3] = [
-        &["events", "--metric=purchase.orders", "--from=2025-03-01"],
+        &["events", "--metric=purchase.orders"],
         &["sql", "SELECT sum(amount) FROM purchase"],
         &["count", "EXISTS (SELECT 1 FROM purchase)"],
     ];
