@@ -174,7 +174,12 @@ async fn compare(
         };
         CatalogService::new(context.clone())
             .update_event(&event.name, &store)
-            .await?;
+            .await
+            // Unlike the join, a commit that timed out can succeed on the next attempt.
+            .map_err(|error| match error.kind() {
+                ErrorKind::Timeout => Error::wrap(ErrorKind::Unavailable, &error),
+                _ => error,
+            })?;
         context
             .served_at(context.catalog().applied, TIMEOUT)
             .await?;

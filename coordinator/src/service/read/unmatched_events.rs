@@ -68,7 +68,9 @@ pub(in crate::service) async fn require_matched_orders(
     let catalog = context.catalog();
     let is_outdated = |name: &Name| {
         let record = catalog.records.get(&Catalog::comparison_key(name));
+        let defined = |at| catalog.business_event_defined_at(name.as_str(), at);
         record.is_some_and(|record| record.revision > planned)
+            && defined(index) == defined(catalog.applied)
             && catalog.business_event_version(name.as_str(), catalog.applied) > Some(planned)
     };
     if names
